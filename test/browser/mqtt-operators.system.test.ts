@@ -9,7 +9,7 @@ import { RealCluster } from '../support/real-cluster.js'
 
 const program = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
 
-test('mosquitto_sub with a password is listed, counted, traced and drained', async (t) => {
+test('operator tools list, count, trace and drain a mosquitto_sub client that logs in with a password', async (t) => {
   const cluster = new RealCluster(t)
   const a = await cluster.startServer('a')
   const b = await cluster.startServer('b', 'a', ['--name', 'beta'])

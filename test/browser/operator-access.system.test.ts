@@ -96,7 +96,7 @@ test.serial('the views work behind a proxy under a sub-path', async (t) => {
 })
 
 test.serial(
-  "the page of jwp up proxies only its own routes, requires its pass, and survives a server's death",
+  "the live page of jwp up proxies only its own routes, requires its access credential, and survives a server's death",
   async (t) => {
     const cluster = new RealCluster(t)
     const clockPort = await freePortRange(4)

@@ -94,126 +94,135 @@ test.serial('an operator finds, inspects and kicks a lagging client with the key
   t.deepEqual(faults, [])
 })
 
-test.serial('the topic tree loads lazily, and the tail follows, pauses and reports gaps', async (t) => {
-  const { a, b } = await startCluster(t)
-  const { room } = await startFleet(t, a, b)
-  const { page, faults, requests } = await openAsOperator(await startChromium(t), a, '#topics')
-  await button(page, 'fleet').waitFor()
-  t.deepEqual([...new Set(requests)], ['/topics/tree?limit=50'])
-  for (const level of ['fleet', 'york', 'pump-01']) await pressByKeyboard(button(page, level))
-  await pressByKeyboard(link(page, 'state'))
-  const topic = 'fleet/york/pump-01/state'
-  t.is(hashOf(page), `#topics?topic=${topic}`)
-  await page.reload()
-  await link(page, 'state').waitFor()
-  const card = region(page, `Topic ${topic}`)
-  for (const text of ['7 d, 1,000 messages (fleet/#)', '1 connected', 'Retained value'])
-    await card.getByText(text).waitFor()
+test.serial(
+  'the live page loads the topic tree lazily, and its message list follows new messages, pauses and reports gaps',
+  async (t) => {
+    const { a, b } = await startCluster(t)
+    const { room } = await startFleet(t, a, b)
+    const { page, faults, requests } = await openAsOperator(await startChromium(t), a, '#topics')
+    await button(page, 'fleet').waitFor()
+    t.deepEqual([...new Set(requests)], ['/topics/tree?limit=50'])
+    for (const level of ['fleet', 'york', 'pump-01']) await pressByKeyboard(button(page, level))
+    await pressByKeyboard(link(page, 'state'))
+    const topic = 'fleet/york/pump-01/state'
+    t.is(hashOf(page), `#topics?topic=${topic}`)
+    await page.reload()
+    await link(page, 'state').waitFor()
+    const card = region(page, `Topic ${topic}`)
+    for (const text of ['7 d, 1,000 messages (fleet/#)', '1 connected', 'Retained value'])
+      await card.getByText(text).waitFor()
 
-  const tail = region(page, 'Recent messages')
-  await card.getByLabel('Payload').fill('half')
-  await room.publish(topic, 'from a device')
-  await tail.getByText('from a device').waitFor()
-  await page.keyboard.type(' typed')
-  await card.getByLabel('Retain').check()
-  await pressByKeyboard(button(card, 'Publish'))
-  await tail.getByText('half typed').waitFor()
-  await region(page, 'Topics').getByText('half typed').waitFor()
-  t.deepEqual(await auditLog(a), [`publish ${topic} --retain: 10 bytes`])
+    const tail = region(page, 'Recent messages')
+    await card.getByLabel('Payload').fill('half')
+    await room.publish(topic, 'from a device')
+    await tail.getByText('from a device').waitFor()
+    await page.keyboard.type(' typed')
+    await card.getByLabel('Retain').check()
+    await pressByKeyboard(button(card, 'Publish'))
+    await tail.getByText('half typed').waitFor()
+    await region(page, 'Topics').getByText('half typed').waitFor()
+    t.deepEqual(await auditLog(a), [`publish ${topic} --retain: 10 bytes`])
 
-  await button(card, 'Pause').click()
-  await button(card, 'Resume').waitFor()
-  for (let n = 0; n < 60; n++) await room.publish(topic, `burst ${n}.`)
-  await page.waitForResponse(/topics\?filter/)
-  t.is(await tail.getByText('burst').count(), 0)
-  await button(card, 'Resume').click()
-  await tail.getByRole('listitem').filter({ hasText: 'burst 10.' }).getByText('were skipped').waitFor()
-  await page.reload()
-  await button(tail, 'Show older messages').click()
-  await tail.getByText('burst 0.').waitFor()
+    await button(card, 'Pause').click()
+    await button(card, 'Resume').waitFor()
+    for (let n = 0; n < 60; n++) await room.publish(topic, `burst ${n}.`)
+    await page.waitForResponse(/topics\?filter/)
+    t.is(await tail.getByText('burst').count(), 0)
+    await button(card, 'Resume').click()
+    await tail.getByRole('listitem').filter({ hasText: 'burst 10.' }).getByText('were skipped').waitFor()
+    await page.reload()
+    await button(tail, 'Show older messages').click()
+    await tail.getByText('burst 0.').waitFor()
 
-  await link(card, '1 connected').click()
-  await link(page, 'scada').waitFor()
-  await page.goBack()
-  await page.getByLabel('Topic filter').fill('fleet/+/+/state')
-  await page.keyboard.press('Enter')
-  await page.getByText('7 matching topics').waitFor()
-  await link(region(page, 'Filter fleet/+/+/state'), topic).first().waitFor()
-  await hasFocus(page.getByLabel('Topic filter'))
+    await link(card, '1 connected').click()
+    await link(page, 'scada').waitFor()
+    await page.goBack()
+    await page.getByLabel('Topic filter').fill('fleet/+/+/state')
+    await page.keyboard.press('Enter')
+    await page.getByText('7 matching topics').waitFor()
+    await link(region(page, 'Filter fleet/+/+/state'), topic).first().waitFor()
+    await hasFocus(page.getByLabel('Topic filter'))
 
-  const matches = region(page, 'Matching topics')
-  await link(matches, 'Messages').click()
-  await matches.locator('tbody tr').first().getByText(topic).waitFor()
-  const quiet = 'fleet/york/chiller-01/state'
-  await link(matches, quiet).focus()
-  for (let n = 0; n < 70; n++) await room.publish(quiet, 'busy')
-  await matches.locator('tbody tr').first().getByText(quiet).waitFor()
-  await hasFocus(link(matches, quiet))
-  t.deepEqual(faults, [])
-})
+    const matches = region(page, 'Matching topics')
+    await link(matches, 'Messages').click()
+    await matches.locator('tbody tr').first().getByText(topic).waitFor()
+    const quiet = 'fleet/york/chiller-01/state'
+    await link(matches, quiet).focus()
+    for (let n = 0; n < 70; n++) await room.publish(quiet, 'busy')
+    await matches.locator('tbody tr').first().getByText(quiet).waitFor()
+    await hasFocus(link(matches, quiet))
+    t.deepEqual(faults, [])
+  },
+)
 
-test.serial('a group shows its members and dead letters, and retries them', async (t) => {
-  const { a, b } = await startCluster(t)
-  const { jobs } = await startFleet(t, a, b)
-  const { page, faults } = await openAsOperator(await startChromium(t), a, '#groups')
-  await page.getByRole('row', { name: 'reports jobs/reports 1 5 1 0 0' }).waitFor()
-  await pressByKeyboard(link(page, 'invoices'))
-  t.is(hashOf(page), '#groups?group=invoices')
-  await page.getByRole('row', { name: 'billing b 0 of 4' }).waitFor()
-  await page.getByText('Failed after 2 attempts: no VAT number for order 7002').waitFor()
-  jobs.isBroken = false
-  await pressByKeyboard(button(page, 'Retry dead letters…'))
-  await pressByKeyboard(button(page, 'Retry'))
-  await eventually('all jobs are done', () => jobs.done.length === 6 || undefined)
-  await page.getByText('2 dead letters queued again.').waitFor()
-  t.deepEqual(await auditLog(a), ['groups retry invoices'])
-  t.deepEqual(faults, [])
-})
+test.serial(
+  "the live page shows a group's members and dead letters, and can retry the dead letters",
+  async (t) => {
+    const { a, b } = await startCluster(t)
+    const { jobs } = await startFleet(t, a, b)
+    const { page, faults } = await openAsOperator(await startChromium(t), a, '#groups')
+    await page.getByRole('row', { name: 'reports jobs/reports 1 5 1 0 0' }).waitFor()
+    await pressByKeyboard(link(page, 'invoices'))
+    t.is(hashOf(page), '#groups?group=invoices')
+    await page.getByRole('row', { name: 'billing b 0 of 4' }).waitFor()
+    await page.getByText('Failed after 2 attempts: no VAT number for order 7002').waitFor()
+    jobs.isBroken = false
+    await pressByKeyboard(button(page, 'Retry dead letters…'))
+    await pressByKeyboard(button(page, 'Retry'))
+    await eventually('all jobs are done', () => jobs.done.length === 6 || undefined)
+    await page.getByText('2 dead letters queued again.').waitFor()
+    t.deepEqual(await auditLog(a), ['groups retry invoices'])
+    t.deepEqual(faults, [])
+  },
+)
 
-test.serial('lists are paged, bad input gets an error, and a silent server is named', async (t) => {
-  const { cluster, a, b } = await startCluster(t)
-  for (let k = 10; k < 65; k++) {
-    const device = new RawMqtt(t, k < 60 ? a : b, 4)
-    await device.connect({ clientId: `lamp-${k}` })
-    await device.publish(`lamps/${k}`, 'on')
-  }
-  const { page } = await openAsOperator(await startChromium(t), a, '#clients')
-  for (const [hash, first, last] of [
-    ['#clients', 'lamp-10', 'lamp-64'],
-    ['#topics?topic=lamps/10', '10', '64'],
-    ['#topics?filter=lamps/%2B', 'lamps/10', 'lamps/64'],
-  ] as const) {
-    await go(page, hash)
-    const list = page.getByRole('region', { name: /^(Clients|Topics)$/ })
-    await link(list, first).waitFor()
-    t.is(await link(list, last).count(), 0)
-    await button(list, 'Next').click()
-    await link(list, last).waitFor()
-    await button(list, 'Previous').click()
-    await link(list, first).waitFor()
-  }
+test.serial(
+  'the live page paginates lists, reports invalid input, and names a server that does not answer',
+  async (t) => {
+    const { cluster, a, b } = await startCluster(t)
+    for (let k = 10; k < 65; k++) {
+      const device = new RawMqtt(t, k < 60 ? a : b, 4)
+      await device.connect({ clientId: `lamp-${k}` })
+      await device.publish(`lamps/${k}`, 'on')
+    }
+    const { page } = await openAsOperator(await startChromium(t), a, '#clients')
+    for (const [hash, first, last] of [
+      ['#clients', 'lamp-10', 'lamp-64'],
+      ['#topics?topic=lamps/10', '10', '64'],
+      ['#topics?filter=lamps/%2B', 'lamps/10', 'lamps/64'],
+    ] as const) {
+      await go(page, hash)
+      const list = page.getByRole('region', { name: /^(Clients|Topics)$/ })
+      await link(list, first).waitFor()
+      t.is(await link(list, last).count(), 0)
+      await button(list, 'Next').click()
+      await link(list, last).waitFor()
+      await button(list, 'Previous').click()
+      await link(list, first).waitFor()
+    }
 
-  for (const [hash, error] of [
-    ['#clients?id=nobody', 'there is no client "nobody"'],
-    ['#clients?cursor=abc', 'invalid cursor'],
-    ['#topics?filter=a/%23/b', '# must be the last level'],
-    ['#groups?group=nobody', 'there is no group "nobody"'],
-    ['#clients?id=anonymous', 'is ambiguous'],
-  ] as const) {
-    await go(page, hash)
-    await page.getByRole('alert').getByText(error).first().waitFor()
-  }
-  await link(page, 'lamp-10 of anonymous').click()
-  await button(page, 'Kick…').waitFor()
+    for (const [hash, error] of [
+      ['#clients?id=nobody', 'there is no client "nobody"'],
+      ['#clients?cursor=abc', 'invalid cursor'],
+      ['#topics?filter=a/%23/b', '# must be the last level'],
+      ['#groups?group=nobody', 'there is no group "nobody"'],
+      ['#clients?id=anonymous', 'is ambiguous'],
+    ] as const) {
+      await go(page, hash)
+      await page.getByRole('alert').getByText(error).first().waitFor()
+    }
+    await link(page, 'lamp-10 of anonymous').click()
+    await button(page, 'Kick…').waitFor()
 
-  cluster.server('b').child.kill('SIGSTOP')
-  await go(page, '#clients')
-  await page.getByText(/No answer from b .* Its clients are not included/).waitFor()
-  await page.getByText('50 clients', { exact: true }).last().waitFor()
-  await go(page, '#topics')
-  await page.getByText(/No answer from b .* Its subscribers are not included/).waitFor()
-  await cluster.kill('b')
-})
+    cluster.server('b').child.kill('SIGSTOP')
+    await go(page, '#clients')
+    await page.getByText(/No answer from b .* Its clients are not included/).waitFor()
+    await page.getByText('50 clients', { exact: true }).last().waitFor()
+    await go(page, '#topics')
+    await page.getByText(/No answer from b .* Its subscribers are not included/).waitFor()
+    await cluster.kill('b')
+  },
+)
 
 test.serial('hostile ids, topics and payloads stay text, and do not widen a phone screen', async (t) => {
   const { a } = await startCluster(t)

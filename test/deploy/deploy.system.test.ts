@@ -165,7 +165,7 @@ test('the health checks of the containers pass only once their program is ready'
   t.is(await check('alpha', (await cluster.startServer('c')).port), 0)
 })
 
-test('both units take further flags from a file', (t) => {
+test('the systemd units of the clock and the server read extra flags from an environment file', (t) => {
   for (const name of ['clock', 'server'])
     t.regex(read(`deploy/systemd/jwp-${name}.service`), /^EnvironmentFile=.*\nExecStart=.* \$JWP_FLAGS$/m)
 })

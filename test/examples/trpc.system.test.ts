@@ -107,7 +107,7 @@ test('a tRPC client that reconnects at another process gets exactly what it miss
   )
 })
 
-test('server-sent events resume after Last-Event-ID, and an aborted request leaves JWP', async (t) => {
+test('server-sent events resume after Last-Event-ID, and aborting the request closes its JWP connection', async (t) => {
   const { cluster, port, publisher } = await startAll(t)
   const clients = async (): Promise<number | undefined> => (await cluster.metrics('a'))['jwp_clients']
   const had = await publisher.send({ text: 'had' }, { topic: 'news' })

@@ -4,7 +4,7 @@ import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('the worker factorises numbers, and nonsense becomes a dead letter', async (t) => {
+test('the example worker factorises numbers, and an invalid job becomes a dead letter', async (t) => {
   const cluster = new RealCluster(t)
   const { port } = await cluster.startServer('a')
   const worker = new ExampleProgram(cluster, 'worker/worker.js', `localhost:${port}`)

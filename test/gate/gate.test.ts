@@ -56,7 +56,7 @@ function runTests(t: ExecutionContext, files: Record<string, string>, ...argv: s
   return { status, summary, verdicts, reruns, counts: stdout.trimEnd().split('\n').at(-1) }
 }
 
-test('a file that starts processes and passes its second run is flaky, and counts once', (t) => {
+test('a process-spawning test file that fails and then passes its rerun is reported as flaky, and counted once', (t) => {
   const run = runTests(
     t,
     {
@@ -111,7 +111,7 @@ test('failed unit, simulator and property tests are not rerun, and a test that a
   ])
 })
 
-test('tests that start processes run one at a time, without the variables of the product', (t) => {
+test("tests that start processes run one at a time, without JWP's environment variables", (t) => {
   const overlap = (isExpected: boolean) => `
     let running = 0, most = 0
     for (const title of ['one', 'other'])
@@ -159,7 +159,7 @@ test('property tests have a seed', (t) => {
   t.is(fc.readConfigureGlobal().seed, Number(process.env['PROPERTY_SEED'] ?? 1))
 })
 
-test('a run in which no file matches fails', (t) => {
+test('the test runner fails if no test file matches', (t) => {
   t.like(runTests(t, {}, 'test/dist/missing.test.js'), { status: 1, counts: '0 passed, 1 failed' })
 })
 
@@ -174,11 +174,11 @@ function runGate(t: ExecutionContext, cases: string) {
   return { status, end: stdout.split('\nAll steps:\n')[1]!.split('\n').filter(Boolean) }
 }
 
-test('the gate adds up its suites, and repeats flaky tests at the end', (t) => {
+test('the CI script sums the results of its test suites, and lists flaky tests at the end', (t) => {
   t.deepEqual(runGate(t, ''), { status: 0, end: ['FLAKY smoke › heals', '5 passed, 0 failed'] })
 })
 
-test('a lint or format failure fails the gate, and is repeated after the tests', (t) => {
+test('a lint or format failure fails the CI script, and is printed again after the tests', (t) => {
   t.deepEqual(
     runGate(t, `'run lint') echo unused name; exit 1;; 'run format:check') echo a.ts >&2; exit 1;;`),
     {
@@ -191,7 +191,7 @@ test('a lint or format failure fails the gate, and is repeated after the tests',
   )
 })
 
-test('a failed build ends the gate, and a suite without counts fails it', (t) => {
+test('the CI script stops after a failed build, and fails if a suite prints no test counts', (t) => {
   t.deepEqual(runGate(t, 'ci) echo type error; exit 2;;'), {
     status: 1,
     end: ['FAILED npm ci', 'type error', '0 passed, 1 failed'],

@@ -45,9 +45,14 @@ const exclusion = test.macro(async (t, one: Variant, other: Variant | { release:
     }
 })
 
-test('glibc: a lock excludes release 873154ce, and the reverse', exclusion, {}, { release: '873154ce' })
 test(
-  'Alpine: a lock excludes a process on glibc, and the reverse',
+  "glibc: the current version and release 873154ce respect each other's file locks",
+  exclusion,
+  {},
+  { release: '873154ce' },
+)
+test(
+  "processes on Alpine and on glibc respect each other's file locks",
   exclusion,
   { environment: imitate('Alpine') },
   {},
@@ -57,7 +62,7 @@ for (const system of ['Alpine', 'macOS', 'Windows'] as const) {
   const environment = imitate(system)
 
   test(
-    `${system}: a lock excludes a second process until kill -9`,
+    `${system}: a file lock keeps a second process out until its owner is killed`,
     exclusion,
     { environment },
     { environment },

@@ -31,7 +31,7 @@ for (const [name, protocol] of [
   ['format-8-and-backup-5', 5],
   ['format-9-and-backup-6', 6],
 ] as const)
-  test.serial(`backup ${protocol} is restored with all its content`, async (t) => {
+  test.serial(`a backup in format version ${protocol} is restored with all its content`, async (t) => {
     const fixture = new Unpacked(t, name)
     const [backup, folder] = [join(fixture.cluster.folder, 'backup'), fixture.folderOf('r')]
     t.regex(readFileSync(backup, 'latin1'), new RegExp(`^JWP backup {"protocol":${protocol},`))
@@ -57,20 +57,23 @@ test.serial(
   },
 )
 
-test.serial('the clock continues above the ceiling in the file of fe26327', async (t) => {
-  const { cluster } = new Unpacked(t, 'format-1-killed')
-  const file = join(cluster.folder, 'clock.json')
-  const ceiling = (): number => (JSON.parse(readFileSync(file, 'utf8')) as { ceiling: number }).ceiling
-  const released = ceiling()
-  // With the wall clock in the past, only the file can keep timestamps from repeating.
-  const setBack = encodeURIComponent('const { now } = Date, by = now() - 1e12; Date.now = () => now() - by')
-  await cluster.startClock({ NODE_OPTIONS: `--import=data:text/javascript,${setBack}` })
-  const { port } = await cluster.startServer('n')
-  const connection = await connect({ servers: [`localhost:${port}`], broadcasts: false })
-  t.teardown(() => connection.close({ now: true }))
-  await eventually('the clock reserves timestamps', async () => {
-    await connection.send({})
-    return ceiling() !== released
-  })
-  t.true(ceiling() > released)
-})
+test.serial(
+  'the clock continues above the timestamp ceiling in a file written by release fe26327',
+  async (t) => {
+    const { cluster } = new Unpacked(t, 'format-1-killed')
+    const file = join(cluster.folder, 'clock.json')
+    const ceiling = (): number => (JSON.parse(readFileSync(file, 'utf8')) as { ceiling: number }).ceiling
+    const released = ceiling()
+    // With the wall clock in the past, only the file can keep timestamps from repeating.
+    const setBack = encodeURIComponent('const { now } = Date, by = now() - 1e12; Date.now = () => now() - by')
+    await cluster.startClock({ NODE_OPTIONS: `--import=data:text/javascript,${setBack}` })
+    const { port } = await cluster.startServer('n')
+    const connection = await connect({ servers: [`localhost:${port}`], broadcasts: false })
+    t.teardown(() => connection.close({ now: true }))
+    await eventually('the clock reserves timestamps', async () => {
+      await connection.send({})
+      return ceiling() !== released
+    })
+    t.true(ceiling() > released)
+  },
+)

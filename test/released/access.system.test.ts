@@ -1,4 +1,4 @@
-/** Access control beside servers of 2d5258b8. */
+/** Access control in a cluster that includes servers of release 2d5258b8. */
 import { connect, register } from '@jwp/client'
 import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'

@@ -55,7 +55,12 @@ const returns = test.macro(async (t, commit: string | undefined, isStrict: boole
   t.deepEqual((await log()).match(/version \d|awake/g), ['version 1', 'version 2', 'awake'])
 })
 
-test.serial('the current library repeats nothing after its session has expired', returns, undefined, false)
+test.serial(
+  'the current client library republishes no old message after its session has expired',
+  returns,
+  undefined,
+  false,
+)
 test.serial(
   'the current library repeats no compare-and-set after its session has expired',
   returns,
@@ -64,7 +69,7 @@ test.serial(
 )
 for (const commit of releases)
   test.serial(
-    `the library of ${commit} repeats nothing after its session has expired`,
+    `the client library of release ${commit} republishes no old message after its session has expired`,
     returns,
     commit,
     commit === '873154ce',

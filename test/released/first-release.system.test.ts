@@ -18,29 +18,32 @@ test.serial('a current server refuses a server of release fe26327', async (t) =>
   t.notRegex(old.printed(), wrongHints)
 })
 
-test.serial("today's server and tools explain why they cannot use a server of fe26327", async (t) => {
-  const { jwp: program } = await buildOf('fe26327')
-  const cluster = new RealCluster(t)
-  await cluster.startClock()
-  const at = ['-rp', String((await cluster.startServer('a', undefined, [], { program })).port)]
-  const server = cluster.start('b', 0, [
-    'server',
-    '-lp',
-    String(await cluster.portFor('b')),
-    ...at,
-    '-s',
-    'aaa',
-  ])
-  const tools = [
-    ['client', '--listen'],
-    ['sub', 'news'],
-    ['pub', 'news', '{}'],
-    ['tree', '-s', 'aaa'],
-  ]
-  for (const command of [server, ...tools.map((argv) => cluster.start(argv[0]!, 0, [...argv, ...at]))]) {
-    t.not(await command.ended, 0)
-    t.regex(command.printed(), /release fe26327.*\ntry: .*(same|server's) JWP version/)
-    t.notRegex(command.printed(), wrongHints)
-  }
-  t.regex(server.printed(), advice)
-})
+test.serial(
+  'the current server and tools explain why they cannot use a server of release fe26327',
+  async (t) => {
+    const { jwp: program } = await buildOf('fe26327')
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    const at = ['-rp', String((await cluster.startServer('a', undefined, [], { program })).port)]
+    const server = cluster.start('b', 0, [
+      'server',
+      '-lp',
+      String(await cluster.portFor('b')),
+      ...at,
+      '-s',
+      'aaa',
+    ])
+    const tools = [
+      ['client', '--listen'],
+      ['sub', 'news'],
+      ['pub', 'news', '{}'],
+      ['tree', '-s', 'aaa'],
+    ]
+    for (const command of [server, ...tools.map((argv) => cluster.start(argv[0]!, 0, [...argv, ...at]))]) {
+      t.not(await command.ended, 0)
+      t.regex(command.printed(), /release fe26327.*\ntry: .*(same|server's) JWP version/)
+      t.notRegex(command.printed(), wrongHints)
+    }
+    t.regex(server.printed(), advice)
+  },
+)

@@ -1,4 +1,4 @@
-/** History beside the released servers, which lack the feature. */
+/** Message history in clusters that include servers of earlier releases. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, Refused } from '@jwp/client'
@@ -8,7 +8,7 @@ import { ChatHistory, numbers, smallLog, until } from '../support/chat-history.j
 import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
-test('history fails clearly at a server of cc1a9ffd, and the connection stays usable', async (t) => {
+test('a history request gets a clear error from a server of release cc1a9ffd, and the connection stays usable', async (t) => {
   const { jwp: program } = await buildOf('cc1a9ffd')
   const cluster = new RealCluster(t)
   const { port } = await cluster.startServer('a', undefined, [], { program })
@@ -22,7 +22,7 @@ test('history fails clearly at a server of cc1a9ffd, and the connection stays us
   await t.notThrowsAsync(connection.send({ text: 'hello' }))
 })
 
-test('history survives a rollback to cc1a9ffd under load, and a second upgrade', async (t) => {
+test('history survives a rollback to release cc1a9ffd under load, and a second upgrade', async (t) => {
   const { jwp: old } = await buildOf('cc1a9ffd')
   const cluster = new RealCluster(t)
   const chat = new ChatHistory(cluster)
@@ -77,7 +77,7 @@ test('history survives a rollback to cc1a9ffd under load, and a second upgrade',
   await workload.assertDelivery()
 })
 
-test('873154ce reads a folder and a snapshot that contain past ACL verdicts, policy cutoffs and loss ranges', async (t) => {
+test('release 873154ce can read a current data folder and snapshot, despite their added records of past ACL rules, expired messages and losses', async (t) => {
   const { jwp: program } = await buildOf('873154ce')
   const cluster = new RealCluster(t)
   const chat = new ChatHistory(cluster)

@@ -1,4 +1,4 @@
-/** Bridges and `$SYS` beside servers of 2d5258b8, which know neither. */
+/** MQTT bridges and `$SYS` topics in a cluster with servers of release 2d5258b8, which support neither. */
 import { join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
@@ -8,7 +8,7 @@ import { buildOf } from '../support/releases.js'
 
 const state = '$SYS/broker/connection/site/state'
 
-test('an older root orders and stores the state of a bridge, and publishes its will', async (t) => {
+test("a root of an older release orders and stores an MQTT bridge's state message, and publishes its will", async (t) => {
   const cluster = new RealCluster(t)
   const { jwp: program } = await buildOf('2d5258b8')
   const flags = ['--mqtt-will-grace', '1s']

@@ -1,4 +1,4 @@
-/** Requests and properties beside the servers and the library of 873154ce. */
+/** Request-reply and message properties with the servers and client library of release 873154ce. */
 import type * as Library from '@jwp/client'
 import { NotPublished } from '@jwp/client'
 import { eventually } from '@jwp/transport'

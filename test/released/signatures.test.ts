@@ -16,7 +16,7 @@ const pending: protocol.PendingEntry[] = [1, 2, 4].map((n) => ({
 }))
 const entries: protocol.LogEntry[] = pending.map((entry) => ({ ...entry, epoch, timestamp: 10 + entry.n }))
 
-test('entries are packed into column blocks and back', (t) => {
+test("packLog and unpackLog still convert entries to and from the first release's column blocks", (t) => {
   const block = protocol.packLog(entries)
   t.deepEqual(block, {
     runs: [
@@ -45,7 +45,7 @@ test('entries are packed into column blocks and back', (t) => {
     t.throws(() => protocol.unpackLog({ ...block, ...damage }), malformed)
 })
 
-test('deprecated LOG and UP messages with `entries` still encode and decode, but servers reject them', (t) => {
+test('deprecated replication messages (LOG, UP) with an `entries` field still encode and decode, but servers reject them', (t) => {
   const log = { type: 'LOG', from: 1, commit: 0, ack: false, entries } as const
   for (const message of [log, { type: 'UP', batch: 1, entries: pending } as const]) {
     const raw = protocol.toWire(message)
@@ -56,7 +56,7 @@ test('deprecated LOG and UP messages with `entries` still encode and decode, but
   }
 })
 
-test('addressGroup of the protocol package agrees with its successor', (t) => {
+test("the protocol package's deprecated addressGroup returns the same results as its replacement", (t) => {
   for (const host of [
     '10.0.0.1',
     '::ffff:10.0.0.1',

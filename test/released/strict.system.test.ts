@@ -1,4 +1,4 @@
-/** Strict mode needs feature level 5 and no more, so a strict cluster of 873154ce can be upgraded and rolled back. */
+/** Strict mode needs only feature level 5, so a strict cluster on release 873154ce can be upgraded and rolled back. */
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'

@@ -207,6 +207,6 @@ test.serial('a running cluster still has all released status fields, metrics and
   expectAll(t, 'json sim', Object.keys(JSON.parse(await output('sim', '--seeds', '1', '--json')) as object))
 })
 
-test.serial('every category in the surface files was checked', (t) => {
+test.serial('every category in the lists of released APIs (surface-*.json) was checked by a test', (t) => {
   t.deepEqual([...unchecked], [])
 })

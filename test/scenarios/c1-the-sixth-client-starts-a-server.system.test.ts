@@ -42,7 +42,7 @@ async function logInSomewhere(t: ExecutionContext, port: number): Promise<Outcom
 
 const text = (line: Line): unknown => (line['activity'] as { text?: unknown }).text
 
-test('C1: the sixth client is on a server that was started for it', async (t) => {
+test('C1: with a limit of five clients, autoscaling starts a second server for the sixth', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   const a = await cluster.startServer('a', undefined, ['--max-clients', '5', '--autoscale'])
@@ -108,7 +108,7 @@ test('C1: an autoscale command starts a server from its environment variables', 
   )
 })
 
-test('C1: never more servers than --autoscale-max', async (t) => {
+test('C1: autoscaling never grows the cluster beyond --autoscale-max servers', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   const flags = ['--max-clients', '1', '--autoscale', '--autoscale-max', '3']

@@ -56,39 +56,42 @@ async function start(t: ExecutionContext, more = flags) {
   return { cluster, server, port, logIn, jwp, users }
 }
 
-test.serial('the common name is the user on every protocol, and after a failover', async (t) => {
-  const { cluster, port, logIn, jwp } = await start(t)
-  const b = await cluster.startServer('b', 'a', flags)
-  const reader = await logIn({ tls: tlsOf('reader'), device: 'wall' })
-  const senders: string[] = []
-  const topic = reader.subscribe('t')
-  await topic.ready
-  const socket = await logIn({ servers: `wss://localhost:${port}`, tls: tlsOf('Gerät 1', factory) })
-  await socket.send({}, { topic: 't' })
-  await socket.renew()
-  for (const protocol of ['mqtts', 'wss'] as const) {
-    const device = await connectAsync({ protocol, host: 'localhost', port, ...tlsOf(protocol) })
-    await device.publishAsync('t', '{}', { qos: 1 })
-    await device.endAsync()
-  }
-  const headers = { 'content-type': 'application/json', 'idempotency-key': 'one' }
-  for (const name of ['http', 'http', 'other'])
-    await once(
-      request(`https://localhost:${port}/publish?topic=t`, {
-        method: 'POST',
-        headers,
-        agent: false,
-        ...tlsOf(name),
-      }).end('{}'),
-      'response',
-    )
-  t.regex(await jwp('pub', 't', '{}', '-rp', String(port), ...cluster.tlsFlags(filesOf('cli'))), /^0 /)
-  await cluster.kill('a')
-  await socket.send({}, { topic: 't' })
-  for await (const { user } of topic) if (senders.push(user) === 7) break
-  t.deepEqual(senders, ['Gerät 1', 'mqtts', 'wss', 'http', 'other', 'cli', 'Gerät 1'])
-  t.deepEqual([reader.username, reader.server?.port], ['reader', b.port])
-})
+test.serial(
+  "a client certificate's common name is the username on every protocol, also after a failover",
+  async (t) => {
+    const { cluster, port, logIn, jwp } = await start(t)
+    const b = await cluster.startServer('b', 'a', flags)
+    const reader = await logIn({ tls: tlsOf('reader'), device: 'wall' })
+    const senders: string[] = []
+    const topic = reader.subscribe('t')
+    await topic.ready
+    const socket = await logIn({ servers: `wss://localhost:${port}`, tls: tlsOf('Gerät 1', factory) })
+    await socket.send({}, { topic: 't' })
+    await socket.renew()
+    for (const protocol of ['mqtts', 'wss'] as const) {
+      const device = await connectAsync({ protocol, host: 'localhost', port, ...tlsOf(protocol) })
+      await device.publishAsync('t', '{}', { qos: 1 })
+      await device.endAsync()
+    }
+    const headers = { 'content-type': 'application/json', 'idempotency-key': 'one' }
+    for (const name of ['http', 'http', 'other'])
+      await once(
+        request(`https://localhost:${port}/publish?topic=t`, {
+          method: 'POST',
+          headers,
+          agent: false,
+          ...tlsOf(name),
+        }).end('{}'),
+        'response',
+      )
+    t.regex(await jwp('pub', 't', '{}', '-rp', String(port), ...cluster.tlsFlags(filesOf('cli'))), /^0 /)
+    await cluster.kill('a')
+    await socket.send({}, { topic: 't' })
+    for await (const { user } of topic) if (senders.push(user) === 7) break
+    t.deepEqual(senders, ['Gerät 1', 'mqtts', 'wss', 'http', 'other', 'cli', 'Gerät 1'])
+    t.deepEqual([reader.username, reader.server?.port], ['reader', b.port])
+  },
+)
 
 test.serial('certificates that name no user are refused with the reason; passwords still work', async (t) => {
   const { port, logIn, users } = await start(t)
@@ -187,34 +190,40 @@ test.serial('the library and the commands switch to a renewed certificate at the
   await back
 })
 
-test.serial('a login ends with its intermediate CA, and the log names expired certificates', async (t) => {
-  const { server, port, logIn } = await start(t)
-  const expired = (name: string) => ({ host: 'localhost', port, agent: false, ...tlsOf(name, devices, -1) })
-  await t.throwsAsync(logIn({ tls: tlsOf('by json', devices, -1) }))
-  await t.throwsAsync(connectAsync(`mqtts://localhost:${port}`, tlsOf('by mqtt', devices, -1), false))
-  await once(request({ ...expired('by http'), path: '/events' }).end(), 'response')
-  for (const protocol of ['json', 'mqtt', 'http'])
-    await eventually(
-      () => `${protocol} in ${server.printed()}`,
-      () => new RegExp(`${protocol} from \\S+ user "by ${protocol}".*has expired`).test(server.printed()),
-    )
+test.serial(
+  'a certificate login ends when its intermediate CA expires, and the log names expired certificates',
+  async (t) => {
+    const { server, port, logIn } = await start(t)
+    const expired = (name: string) => ({ host: 'localhost', port, agent: false, ...tlsOf(name, devices, -1) })
+    await t.throwsAsync(logIn({ tls: tlsOf('by json', devices, -1) }))
+    await t.throwsAsync(connectAsync(`mqtts://localhost:${port}`, tlsOf('by mqtt', devices, -1), false))
+    await once(request({ ...expired('by http'), path: '/events' }).end(), 'response')
+    for (const protocol of ['json', 'mqtt', 'http'])
+      await eventually(
+        () => `${protocol} in ${server.printed()}`,
+        () => new RegExp(`${protocol} from \\S+ user "by ${protocol}".*has expired`).test(server.printed()),
+      )
 
-  const brief = new TestAuthority('brief', devices, 4 / 86_400)
-  t.teardown(() => brief.end())
-  const lamp = await logIn({ tls: tlsOf('lamp', brief) })
-  t.regex(String(await new Promise((resolve) => lamp.once('closed', resolve))), /has expired/)
-})
+    const brief = new TestAuthority('brief', devices, 4 / 86_400)
+    t.teardown(() => brief.end())
+    const lamp = await logIn({ tls: tlsOf('lamp', brief) })
+    t.regex(String(await new Promise((resolve) => lamp.once('closed', resolve))), /has expired/)
+  },
+)
 
-test.serial('a client certificate admits no server and no tool, even with the secret', async (t) => {
-  const { cluster, port, jwp } = await start(t)
-  const listenPort = String(await cluster.portFor('b'))
-  for (const issuer of [devices, namesake]) {
-    const tls = cluster.tlsFlags(filesOf('localhost', issuer))
-    const joined = await jwp('server', '-lp', listenPort, '-rp', String(port), '-s', 'aaa', ...tls)
-    t.regex(joined, /^4 .*not signed by the cluster's CA/s)
-    t.notRegex(await jwp('tree', `localhost:${port}`, ...tls), /^0 /)
-  }
-})
+test.serial(
+  'a client certificate cannot authenticate a server or an operator tool, even with the server secret',
+  async (t) => {
+    const { cluster, port, jwp } = await start(t)
+    const listenPort = String(await cluster.portFor('b'))
+    for (const issuer of [devices, namesake]) {
+      const tls = cluster.tlsFlags(filesOf('localhost', issuer))
+      const joined = await jwp('server', '-lp', listenPort, '-rp', String(port), '-s', 'aaa', ...tls)
+      t.regex(joined, /^4 .*not signed by the cluster's CA/s)
+      t.notRegex(await jwp('tree', `localhost:${port}`, ...tls), /^0 /)
+    }
+  },
+)
 
 test.serial(
   "a server does not start with a client CA that is related to the cluster's, or unusable",

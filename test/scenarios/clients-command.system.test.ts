@@ -185,7 +185,7 @@ test.serial('invalid arguments to jwp clients and jwp topics get a clear error',
 })
 
 test.serial(
-  'operator passes, group actions and the rule for $sys/clients work from the command line',
+  'live-page logins, consumer group actions and the ACL rule for $sys/clients work from the command line',
   async (t) => {
     const { a, jwp, json } = await setUp(t)
     for (const [line, status] of [

@@ -124,15 +124,18 @@ test.serial('a clock leader that is paused beyond its lease resumes as a standby
   await assertGuarantees(t, fixture)
 })
 
-test.serial('the root dies and its clock with it: the next root finds the next clock', async (t) => {
-  const fixture = await busyCluster(t, await startEtcd(t))
-  const { clocks, cluster } = fixture
-  const leader = await clocks.untilLed()
-  await Promise.all([cluster.kill('a'), clocks.kill(leader)])
-  const root = await cluster.untilOneTree('b', 'c')
-  await untilServedBy(fixture, root, await clocks.untilLed(clocks.others(leader)))
-  await assertGuarantees(t, fixture)
-})
+test.serial(
+  'when the root and the clock leader die together, the new root finds the new clock leader',
+  async (t) => {
+    const fixture = await busyCluster(t, await startEtcd(t))
+    const { clocks, cluster } = fixture
+    const leader = await clocks.untilLed()
+    await Promise.all([cluster.kill('a'), clocks.kill(leader)])
+    const root = await cluster.untilOneTree('b', 'c')
+    await untilServedBy(fixture, root, await clocks.untilLed(clocks.others(leader)))
+    await assertGuarantees(t, fixture)
+  },
+)
 
 test.serial(
   'when etcd is killed, the clock leader stops at the end of its lease, reports why, and recovers with etcd',
@@ -241,7 +244,7 @@ test.serial('a clock neither overwrites nor leads on an etcd key that holds fore
 })
 
 test.serial(
-  'idle clocks write no revisions, serve at once when asked, and replace a dead leader',
+  'idle clocks create no etcd revisions, serve at once when asked, and replace a dead leader',
   async (t) => {
     const etcd = await startEtcd(t)
     const cluster = new RealCluster(t)

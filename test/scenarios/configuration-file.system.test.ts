@@ -72,7 +72,7 @@ test('jwp config check shows sources, hides secrets and finds what would stop a 
   }
 })
 
-test('SIGHUP applies limits and tokens, names what needs a restart, and takes nothing from a bad file', async (t) => {
+test('SIGHUP reloads limits and tokens, lists the settings that need a restart, and ignores an invalid file entirely', async (t) => {
   const cluster = new RealCluster(t)
   const { port: clockPort } = await cluster.startClock()
   const port = await cluster.portFor('a')
@@ -177,7 +177,7 @@ test('an autoscaled server gets the settings of the file and the variables, but 
   )
 })
 
-test('jwp up passes on the variables of a cluster, and ignores those of one server', async (t) => {
+test('jwp up passes cluster-wide environment variables on to its servers, and ignores per-server ones', async (t) => {
   const cluster = new RealCluster(t)
   const base = await freePortRange(3)
   const data = join(cluster.folder, 'inherited')

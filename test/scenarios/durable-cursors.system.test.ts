@@ -43,34 +43,37 @@ async function deviceAt(t: ExecutionContext, servers: string[]) {
 const addressesOf = (cluster: RealCluster, ...letters: string[]): Promise<string[]> =>
   Promise.all(letters.map(async (letter) => `localhost:${await cluster.portFor(letter)}`))
 
-test.serial('cursors survive a failover, a restart from disk and a restore', async (t) => {
-  const cluster = new RealCluster(t)
-  await cluster.startClock()
-  await cluster.startServer('a')
-  await cluster.startOnDisk('b', 'a')
-  const { publish, read } = await deviceAt(t, await addressesOf(cluster, 'b', 'a', 'r'))
-  const check = async (round: number): Promise<void> => {
-    await publish('a', [round + 1])
-    t.deepEqual(await read('a', 1), [round + 1])
-    t.deepEqual(await read('b', 100), range(100 * round, 100 * round + 100))
-  }
-  await cluster.kill('a')
-  await check(0)
+test.serial(
+  'the cursors of durable subscriptions survive a failover, a restart from disk and a restore',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    await cluster.startServer('a')
+    await cluster.startOnDisk('b', 'a')
+    const { publish, read } = await deviceAt(t, await addressesOf(cluster, 'b', 'a', 'r'))
+    const check = async (round: number): Promise<void> => {
+      await publish('a', [round + 1])
+      t.deepEqual(await read('a', 1), [round + 1])
+      t.deepEqual(await read('b', 100), range(100 * round, 100 * round + 100))
+    }
+    await cluster.kill('a')
+    await check(0)
 
-  await cluster.kill('b')
-  await cluster.startOnDisk('b')
-  await check(1)
+    await cluster.kill('b')
+    await cluster.startOnDisk('b')
+    await check(1)
 
-  const file = join(cluster.folder, 'cluster.backup')
-  t.is(await cluster.start('backup', 0, ['backup', file, '-rp', String(cluster.server('b').port)]).ended, 0)
-  await cluster.kill('b')
-  t.is(
-    await cluster.start('restore', 0, ['restore', file, '--data', join(cluster.folder, 'data-r')]).ended,
-    0,
-  )
-  await cluster.startOnDisk('r')
-  await check(2)
-})
+    const file = join(cluster.folder, 'cluster.backup')
+    t.is(await cluster.start('backup', 0, ['backup', file, '-rp', String(cluster.server('b').port)]).ended, 0)
+    await cluster.kill('b')
+    t.is(
+      await cluster.start('restore', 0, ['restore', file, '--data', join(cluster.folder, 'data-r')]).ended,
+      0,
+    )
+    await cluster.startOnDisk('r')
+    await check(2)
+  },
+)
 
 test.serial(
   'a client of an earlier release gets the backlog of a durable filter that was left unread exactly once',

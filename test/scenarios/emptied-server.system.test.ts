@@ -248,17 +248,20 @@ test.serial(
   },
 )
 
-test.serial('a request whose Response Topic the cluster denies is discarded in the merge', async (t) => {
-  const fixture = new Fixture(t)
-  await fixture.begin()
-  await fixture.emptyFirst()
-  const requester = await mqttAt(t, fixture.port('a'), 'replies')
-  await requester.publish('ask/denied', 'x', { responseTopic: 'secret/a' })
-  await requester.publish('ask/allowed', 'x', { responseTopic: 'replies' })
-  await fixture.merge()
-  await until(
-    'the allowed request has entered',
-    async () => (await fixture.history('b', 'ask/allowed')).length > 0,
-  )
-  t.deepEqual(await fixture.history('b', 'ask/#'), ['anonymous ask/allowed'])
-})
+test.serial(
+  "when a wiped server rejoins, a request that it accepted is discarded if the cluster's ACLs deny its Response Topic",
+  async (t) => {
+    const fixture = new Fixture(t)
+    await fixture.begin()
+    await fixture.emptyFirst()
+    const requester = await mqttAt(t, fixture.port('a'), 'replies')
+    await requester.publish('ask/denied', 'x', { responseTopic: 'secret/a' })
+    await requester.publish('ask/allowed', 'x', { responseTopic: 'replies' })
+    await fixture.merge()
+    await until(
+      'the allowed request has entered',
+      async () => (await fixture.history('b', 'ask/allowed')).length > 0,
+    )
+    t.deepEqual(await fixture.history('b', 'ask/#'), ['anonymous ask/allowed'])
+  },
+)

@@ -69,7 +69,7 @@ async function loginsAt({ port }: EtcdProcess): Promise<number> {
   return Number(/handled_total\{grpc_code="OK",grpc_method="Authenticate".* (\d+)/.exec(metrics)?.[1] ?? 0)
 }
 
-test('a clock follows etcd through "auth enable" and a restart, and serves a strict cluster', async (t) => {
+test('a clock keeps working when etcd enables authentication and restarts, and serves a strict cluster', async (t) => {
   const etcd = await startEtcd(t)
   const cluster = new RealCluster(t)
   const clocks = new ClockGroup(cluster, etcd.url, 2)

@@ -3,7 +3,7 @@ import test from 'ava'
 import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('F1: three children of a root that dies find each other', async (t) => {
+test('F1: when the root dies, its three children form a new tree', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   await cluster.startServer('a')

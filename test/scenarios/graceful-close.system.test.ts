@@ -5,7 +5,7 @@ import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 
 for (const fault of ['is healthy', 'stalls', 'is killed', 'never wakes', 'has a parent that stalls'])
-  test(`a close waits for the commit if its server ${fault}`, async (t) => {
+  test(`a client's close waits until its read position is committed, when its server ${fault}`, async (t) => {
     const cluster = new RealCluster(t)
     await cluster.startClock()
     await cluster.startServer('a')

@@ -118,7 +118,7 @@ for (const [count, isPresent] of [
 
 for (const joinsLate of [false, true])
   test.serial(
-    `a cluster reports evicted jobs that follow a surviving job${joinsLate ? ', after a snapshot' : ''}`,
+    `a group reports evicted jobs as missed although an earlier job is still stored${joinsLate ? ', after a snapshot' : ''}`,
     async (t) => {
       const cluster = new RealCluster(t)
       const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']

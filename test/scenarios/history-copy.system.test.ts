@@ -9,7 +9,7 @@ import { RealCluster } from '../support/real-cluster.js'
 
 const count = 4_000
 
-test('a new server copies the history through a diskless one, repairs it, and serves it alone', async (t) => {
+test('a new server copies the history through a diskless server, repairs damage to its copy, and serves it once the others are gone', async (t) => {
   const cluster = new RealCluster(t)
   const small = ['--retention-bytes', '1048576']
   const start = (letter: string, parent?: string) =>

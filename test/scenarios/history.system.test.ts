@@ -62,7 +62,7 @@ async function startCluster(t: ExecutionContext) {
 }
 
 test.serial(
-  'paging gives every message once: at any server, beyond the log, and after a failover',
+  'paging through history returns every message once: at any server, from the archive, and after a failover',
   async (t) => {
     const { cluster, a, operate, publish, flood, readAll } = await startCluster(t)
     await operate('retention', 'set', 'chat/#', '--age', '1d')
@@ -97,51 +97,57 @@ test.serial(
   },
 )
 
-test.serial('a page arrives while a subscription is not read, and leaves it intact', async (t) => {
-  const { open, publish } = await startCluster(t)
-  for (const [topic, options] of [
-    ['plain', {}],
-    ['window', { window: 4 }],
-  ] as const) {
-    const reader = await open('b', { maxBuffered: 5, ...options })
-    const subscription = reader.subscribe(topic)
-    await subscription.ready
-    await publish(range(0, 200), () => topic)
-    t.deepEqual(numbersOf(await reader.history(topic, { limit: 200 })), range(0, 200))
-    await publish([200], () => topic)
-    const live: unknown[] = []
-    for await (const { activity } of subscription) if (live.push(activity['n']) === 201) break
-    t.deepEqual(live, range(0, 201))
-  }
-})
+test.serial(
+  'a history page arrives while a subscription is not being read, and that subscription loses nothing',
+  async (t) => {
+    const { open, publish } = await startCluster(t)
+    for (const [topic, options] of [
+      ['plain', {}],
+      ['window', { window: 4 }],
+    ] as const) {
+      const reader = await open('b', { maxBuffered: 5, ...options })
+      const subscription = reader.subscribe(topic)
+      await subscription.ready
+      await publish(range(0, 200), () => topic)
+      t.deepEqual(numbersOf(await reader.history(topic, { limit: 200 })), range(0, 200))
+      await publish([200], () => topic)
+      const live: unknown[] = []
+      for await (const { activity } of subscription) if (live.push(activity['n']) === 201) break
+      t.deepEqual(live, range(0, 201))
+    }
+  },
+)
 
-test.serial('policies and purges limit history, and only a stale cursor has a gap', async (t) => {
-  const { a, b, jwp, operate, publish, flood, readAll } = await startCluster(t)
-  await operate('retention', 'set', 'p/#', '--age', '1d')
-  await operate('retention', 'set', 'p/few', '--messages', '10')
-  await operate('retention', 'set', 'brief', '--age', '1s')
-  await publish(range(0, 5), () => 'p/all')
-  await publish(range(5, 10), () => 'p/few')
-  const { cursor } = await a.history('p/few', { after: 0, limit: 1 })
-  await publish(range(10, 100), () => 'p/few')
-  await publish(range(0, 5), () => 'brief')
-  await eventually('b has caught up', async () => numbersOf(await b.history('p/few')).includes(99))
-  for (const step of [() => Promise.resolve(), flood]) {
-    await step()
-    t.deepEqual(await readAll('p/few', { limit: 3 }), range(90, 100))
-    t.deepEqual(await readAll('p/#', { after: 0, limit: 2 }), [...range(0, 5), ...range(90, 100)])
-    const stale = await b.history('p/few', { after: cursor })
-    t.deepEqual([numbersOf(stale), stale.gap], [range(90, 100), 'removed'])
-  }
-  t.regex(await jwp('history', 'p/few', '--after', cursor), /^6 [^]*messages may be missing/)
-  await eventually(
-    'old messages expire',
-    async () => (await b.history('brief')).messages.length === 0 || undefined,
-  )
-  await operate('purge', 'p/all')
-  await publish([100], () => 'p/all')
-  t.deepEqual(await readAll('p/#', { limit: 4 }), range(90, 101))
-})
+test.serial(
+  'retention policies and purges limit the history, and only a request from an expired cursor reports a gap',
+  async (t) => {
+    const { a, b, jwp, operate, publish, flood, readAll } = await startCluster(t)
+    await operate('retention', 'set', 'p/#', '--age', '1d')
+    await operate('retention', 'set', 'p/few', '--messages', '10')
+    await operate('retention', 'set', 'brief', '--age', '1s')
+    await publish(range(0, 5), () => 'p/all')
+    await publish(range(5, 10), () => 'p/few')
+    const { cursor } = await a.history('p/few', { after: 0, limit: 1 })
+    await publish(range(10, 100), () => 'p/few')
+    await publish(range(0, 5), () => 'brief')
+    await eventually('b has caught up', async () => numbersOf(await b.history('p/few')).includes(99))
+    for (const step of [() => Promise.resolve(), flood]) {
+      await step()
+      t.deepEqual(await readAll('p/few', { limit: 3 }), range(90, 100))
+      t.deepEqual(await readAll('p/#', { after: 0, limit: 2 }), [...range(0, 5), ...range(90, 100)])
+      const stale = await b.history('p/few', { after: cursor })
+      t.deepEqual([numbersOf(stale), stale.gap], [range(90, 100), 'removed'])
+    }
+    t.regex(await jwp('history', 'p/few', '--after', cursor), /^6 [^]*messages may be missing/)
+    await eventually(
+      'old messages expire',
+      async () => (await b.history('brief')).messages.length === 0 || undefined,
+    )
+    await operate('purge', 'p/all')
+    await publish([100], () => 'p/all')
+    t.deepEqual(await readAll('p/#', { limit: 4 }), range(90, 101))
+  },
+)
 
 test.serial(
   'permissions and bad input are checked in the library, over HTTP and by the command',

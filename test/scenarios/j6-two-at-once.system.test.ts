@@ -4,7 +4,7 @@ import { eventually } from '@jwp/transport'
 import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('J6: a server and its parent die together', async (t) => {
+test('J6: the cluster recovers when a server and its parent die together', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startSix()
   const workload = new Workload(t, cluster)

@@ -94,7 +94,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   t.is(plain['command'], 'LOGIN_SUCCESS')
 })
 
-test('J7: an unknown name is denied only when every branch has denied it or died', async (t) => {
+test('J7: a login with an unknown username is denied only when every branch of the tree has denied it or died', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   const a = await cluster.startServer('a', undefined, longTimeout)

@@ -14,7 +14,7 @@ for (const [command, role] of [
   ['server', 'root'],
   ['clock', 'clock'],
 ] as const) {
-  test(`jwp ${command} goes on when the disk of its log is full`, async (t) => {
+  test(`jwp ${command} keeps running when the disk of its log output is full`, async (t) => {
     const port = await freePort()
     const log = openSync(full, 'w')
     t.teardown(() => {
@@ -24,7 +24,7 @@ for (const [command, role] of [
     t.is(await roleAt(port), role)
   })
 
-  test(`jwp ${command} goes on when the reader of its log is gone`, async (t) => {
+  test(`jwp ${command} keeps running when the pipe of its log output is closed`, async (t) => {
     const port = await freePort()
     const child = start(t, command, port, 'pipe')
     child.stderr!.destroy()

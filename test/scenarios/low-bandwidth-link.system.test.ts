@@ -5,7 +5,7 @@ import { flood } from '../support/flood.js'
 import { RealCluster } from '../support/real-cluster.js'
 import { ThrottledRelay } from '../support/throttled-relay.js'
 
-test('a server joins over a link on which the log takes seconds, and no server is declared dead', async (t) => {
+test('a server joins over a link so slow that transferring the log takes seconds, and no server is declared dead', async (t) => {
   const cluster = new RealCluster(t, { productTimeouts: true })
   await cluster.startClock()
   const a = await cluster.startServer('a')

@@ -103,27 +103,30 @@ for (const [policy, expected] of [
 const textOf = (line: Line): string => (line['activity'] as { text: string }).text
 const login = { command: 'LOGIN', username: 'ann', secret: secretOf('ann') }
 
-test.serial('M3: a plain client whose server dies gets the rest at another one', async (t) => {
-  const { cluster, observer } = await setUp(t)
-  const first = new LineClient(t, cluster.server('b').port)
-  await first.ask(login)
-  await untilOnline(observer, 'ann', true)
-  await observer.send({ text: 'before' })
-  t.is(textOf(await first.take('ACTIVITY_BROADCAST')), 'before')
-  // The paused server delivers nothing, while the log still shows Ann as connected.
-  cluster.server('b').child.kill('SIGSTOP')
-  await observer.send({ text: 'meanwhile' })
-  await cluster.kill('b')
-  const next = new LineClient(t, cluster.server('c').port)
-  t.is((await next.ask(login))['command'], 'LOGIN_SUCCESS')
-  await observer.send({ text: 'now' })
-  const texts: string[] = []
-  while (texts.at(-1) !== 'now') texts.push(textOf(await next.take('ACTIVITY_BROADCAST')))
-  t.deepEqual(
-    texts.filter((text, k) => k > 0 || text !== 'before'),
-    ['meanwhile', 'now'],
-  )
-})
+test.serial(
+  'M3: a client without protocol extensions gets its undelivered messages at another server after its own dies',
+  async (t) => {
+    const { cluster, observer } = await setUp(t)
+    const first = new LineClient(t, cluster.server('b').port)
+    await first.ask(login)
+    await untilOnline(observer, 'ann', true)
+    await observer.send({ text: 'before' })
+    t.is(textOf(await first.take('ACTIVITY_BROADCAST')), 'before')
+    // The paused server delivers nothing, while the log still shows Ann as connected.
+    cluster.server('b').child.kill('SIGSTOP')
+    await observer.send({ text: 'meanwhile' })
+    await cluster.kill('b')
+    const next = new LineClient(t, cluster.server('c').port)
+    t.is((await next.ask(login))['command'], 'LOGIN_SUCCESS')
+    await observer.send({ text: 'now' })
+    const texts: string[] = []
+    while (texts.at(-1) !== 'now') texts.push(textOf(await next.take('ACTIVITY_BROADCAST')))
+    t.deepEqual(
+      texts.filter((text, k) => k > 0 || text !== 'before'),
+      ['meanwhile', 'now'],
+    )
+  },
+)
 
 test.serial(
   "a dead server's users appear offline to all clients, and online again if it was only partitioned",

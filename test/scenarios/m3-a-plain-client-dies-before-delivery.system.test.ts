@@ -69,7 +69,7 @@ async function readSome(
 }
 
 test.serial(
-  "M3: a plain client killed with unread data gets the last second's messages again, once and in order",
+  "M3: a non-confirming client that is killed with unread data gets the last second's messages again, once and in order",
   async (t) => {
     const fixture = await setUp(t)
     for (let k = 1; k <= attempts; k++) {
@@ -97,13 +97,16 @@ test.serial(
   },
 )
 
-test.serial('M3: a plain client killed after reading everything gets nothing again', async (t) => {
-  const fixture = await setUp(t)
-  const ann = await readSome(t, fixture, 1)
-  await fixture.observer.send({ text: 'just now' })
-  await ann.untilPrinted('got just now')
-  await ann.kill()
-  await untilOnline(fixture.observer, 'ann', false)
-  await fixture.observer.send({ text: 'while she was away' })
-  t.deepEqual(await nextLogin(t, fixture, 'now'), ['now'])
-})
+test.serial(
+  'M3: a non-confirming client that is killed after reading everything gets no duplicates',
+  async (t) => {
+    const fixture = await setUp(t)
+    const ann = await readSome(t, fixture, 1)
+    await fixture.observer.send({ text: 'just now' })
+    await ann.untilPrinted('got just now')
+    await ann.kill()
+    await untilOnline(fixture.observer, 'ann', false)
+    await fixture.observer.send({ text: 'while she was away' })
+    t.deepEqual(await nextLogin(t, fixture, 'now'), ['now'])
+  },
+)

@@ -42,7 +42,7 @@ test('M4: the clients of a server that is killed are spread over the others', as
   await workload.assertDelivery()
 })
 
-test('M4: plain clients are moved too, after receiving all that their server had for them', async (t) => {
+test('M4: rebalancing also redirects clients without protocol extensions, after delivering their pending messages', async (t) => {
   const cluster = new RealCluster(t)
   await balanced(cluster)
   const { port } = cluster.server('a')

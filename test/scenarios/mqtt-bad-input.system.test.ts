@@ -27,7 +27,7 @@ async function setUp(t: ExecutionContext) {
 }
 
 test.serial(
-  'a violation closes its connection, with a reason in version 5, and publishes the will',
+  'an MQTT protocol violation closes the connection, with a reason code in MQTT 5, and publishes the will',
   async (t) => {
     const { open, assertUnaffected } = await setUp(t)
     const watcher = await open()
@@ -57,34 +57,37 @@ test.serial(
   },
 )
 
-test.serial('a client that never acknowledges gets one window, and the rest once it does', async (t) => {
-  const { open, assertUnaffected } = await setUp(t)
-  const [silent, publisher] = [await open({}, 4), await open()]
-  await silent.subscribe('load', { qos: 1 })
-  const count = 10_000
-  publisher.send(
-    ...Array.from({ length: count }, (_, n) =>
-      publisher.publishPacket('load', String(n).padEnd(1_000), { qos: 1 }),
-    ),
-  )
-  await eventually('the publisher is not held back', () => publisher.packets.length === count)
-  await assertUnaffected()
-  await eventually('the window is full', () => silent.packets.length >= 1_024)
-  await silent.send({ cmd: 'pingreq' }).take('pingresp')
-  t.is(silent.packets.length, 1_024)
-  const numbers: number[] = []
-  await eventually('the rest', () => {
-    for (const packet of silent.packets.splice(0)) {
-      if (packet.cmd === 'publish') numbers.push(Number(packet.payload.toString()))
-      silent.send({ cmd: 'puback', messageId: packet.messageId! })
-    }
-    return numbers.length >= count
-  })
-  t.deepEqual(numbers, [...Array(count).keys()])
-})
+test.serial(
+  'an MQTT client gets no more than its in-flight limit of messages until it acknowledges them',
+  async (t) => {
+    const { open, assertUnaffected } = await setUp(t)
+    const [silent, publisher] = [await open({}, 4), await open()]
+    await silent.subscribe('load', { qos: 1 })
+    const count = 10_000
+    publisher.send(
+      ...Array.from({ length: count }, (_, n) =>
+        publisher.publishPacket('load', String(n).padEnd(1_000), { qos: 1 }),
+      ),
+    )
+    await eventually('the publisher is not held back', () => publisher.packets.length === count)
+    await assertUnaffected()
+    await eventually('the window is full', () => silent.packets.length >= 1_024)
+    await silent.send({ cmd: 'pingreq' }).take('pingresp')
+    t.is(silent.packets.length, 1_024)
+    const numbers: number[] = []
+    await eventually('the rest', () => {
+      for (const packet of silent.packets.splice(0)) {
+        if (packet.cmd === 'publish') numbers.push(Number(packet.payload.toString()))
+        silent.send({ cmd: 'puback', messageId: packet.messageId! })
+      }
+      return numbers.length >= count
+    })
+    t.deepEqual(numbers, [...Array(count).keys()])
+  },
+)
 
 test.serial(
-  'of clients that fight over one id at two servers, one remains and has the session',
+  'when several clients connect with one client id at two servers, exactly one stays connected and has the session',
   async (t) => {
     const { cluster, port, open, assertUnaffected } = await setUp(t)
     const ports = [port, (await cluster.startServer('b', 'a')).port]

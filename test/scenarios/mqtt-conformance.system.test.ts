@@ -89,7 +89,7 @@ const willOf = (topic: string, more: Partial<NonNullable<ConnectFields['will']>>
 const hexOf = (text: string) => Buffer.from(text).toString('hex')
 
 check(
-  'a message has the lower of both QoS (3.8.4-8)',
+  'a message is delivered at the lower of the publish and subscription QoS (3.8.4-8)',
   both,
   async ({ own, open }) => {
     const client = await open()
@@ -272,7 +272,7 @@ check(
   1,
 )
 check(
-  'the name of 3.1 with another version is refused',
+  'the protocol name of MQTT 3.1 with another protocol version is refused',
   [4],
   ({ raw }) =>
     raw()
@@ -281,7 +281,7 @@ check(
   1,
 )
 check(
-  'the reserved flag of CONNECT closes (3.1.2-3)',
+  'a CONNECT with the reserved flag set closes the connection (3.1.2-3)',
   [4],
   ({ raw }) =>
     raw()

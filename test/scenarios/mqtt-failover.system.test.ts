@@ -13,7 +13,7 @@ import { RealCluster } from '../support/real-cluster.js'
 const run = promisify(execFile)
 const until = (what: string, holds: () => boolean) => eventually(what, () => holds() || undefined)
 
-test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', async (t) => {
+test("while servers are killed, MQTT clients lose nothing at QoS 1, get no duplicates at QoS 2, and see each sender's order", async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   await cluster.startServer('a')

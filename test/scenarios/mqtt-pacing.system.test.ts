@@ -55,7 +55,7 @@ for (const [end, last] of [
   ['the end of the socket', ''],
   ['a malformed packet', 'c100'],
 ] as const)
-  test(`messages that were read ahead are published in order before ${end}`, async (t) => {
+  test(`a rate-limited client's buffered messages are published in order before ${end} takes effect`, async (t) => {
     const { port, watcher } = await start(t, 100)
     const client = new RawMqtt(t, port, 4)
     await client.connect({ keepalive: 2, will: { topic: 'burst', payload: Buffer.from('will') } })
@@ -95,7 +95,7 @@ for (const end of ['closed', 'reset'])
     )
   })
 
-test('messages that a takeover at another server drops are counted and logged', async (t) => {
+test("a rate-limited client's buffered messages that are dropped by a session takeover at another server are counted and logged", async (t) => {
   const { cluster, port, watcher } = await start(t, 20)
   const other = await cluster.startServer('b', 'a')
   await burstAndLeave(t, port, watcher)

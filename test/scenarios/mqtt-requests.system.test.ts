@@ -156,66 +156,69 @@ test.serial(
   },
 )
 
-test.serial('in a closed cluster, a reply goes only where the requester may direct it', async (t) => {
-  const { port, operate } = await setUp(t, ['--access', 'closed'])
-  const secret = 'correct horse'
-  for (const username of ['ann', 'service'])
-    await register({ servers: `localhost:${port}`, username, secret })
-  for (const rule of [
-    ...['publish #', 'publish $user/#', 'subscribe ask', 'subscribe $session/#'].map(
-      (each) => `${each} --who user:service`,
-    ),
-    ...['publish ask', 'publish $session/#', 'subscribe $user/#', 'subscribe news'].map(
-      (each) => `${each} --who user:ann`,
-    ),
-    ...['publish', 'subscribe'].map((may) => `${may} replies/{user}/{client} --who users`),
-  ])
-    await operate(`access allow ${rule}`)
-  const service = await libraryAt(t, port, { username: 'service', secret })
-  const allowed = ['$user/ann/replies', 'replies/ann/phone']
-  const ann = await mqttAt(t, port, [...allowed, 'news'], {
-    username: 'ann',
-    password: secret,
-    clientId: 'phone',
-  })
-  const next = await readerOf(service, 'ask')
-  const denied = [
-    'news',
-    'ask',
-    'replies/ann/tv',
-    '\ufeffreplies/ann/phone',
-    '$user/bob',
-    '$session/x',
-    '$SYS/x',
-    '$user/ann/'.repeat(60),
-  ]
-  for (const responseTopic of denied) {
-    await ann.publish('ask', '', { responseTopic })
-    const error = await t.throwsAsync(service.respond(await next(), {}), {
-      instanceOf: MessageRefused,
-      message: /Response Topic .* is denied/,
+test.serial(
+  'with --access closed, a reply is published only to a response topic that the requester is allowed to use',
+  async (t) => {
+    const { port, operate } = await setUp(t, ['--access', 'closed'])
+    const secret = 'correct horse'
+    for (const username of ['ann', 'service'])
+      await register({ servers: `localhost:${port}`, username, secret })
+    for (const rule of [
+      ...['publish #', 'publish $user/#', 'subscribe ask', 'subscribe $session/#'].map(
+        (each) => `${each} --who user:service`,
+      ),
+      ...['publish ask', 'publish $session/#', 'subscribe $user/#', 'subscribe news'].map(
+        (each) => `${each} --who user:ann`,
+      ),
+      ...['publish', 'subscribe'].map((may) => `${may} replies/{user}/{client} --who users`),
+    ])
+      await operate(`access allow ${rule}`)
+    const service = await libraryAt(t, port, { username: 'service', secret })
+    const allowed = ['$user/ann/replies', 'replies/ann/phone']
+    const ann = await mqttAt(t, port, [...allowed, 'news'], {
+      username: 'ann',
+      password: secret,
+      clientId: 'phone',
     })
-    t.is(error.reason, 'forbidden')
-  }
-  await ann.publish('ask', '')
-  await t.throwsAsync(service.respond(await next(), {}), {
-    instanceOf: BadOption,
-    message: /not a request/,
-  })
+    const next = await readerOf(service, 'ask')
+    const denied = [
+      'news',
+      'ask',
+      'replies/ann/tv',
+      '\ufeffreplies/ann/phone',
+      '$user/bob',
+      '$session/x',
+      '$SYS/x',
+      '$user/ann/'.repeat(60),
+    ]
+    for (const responseTopic of denied) {
+      await ann.publish('ask', '', { responseTopic })
+      const error = await t.throwsAsync(service.respond(await next(), {}), {
+        instanceOf: MessageRefused,
+        message: /Response Topic .* is denied/,
+      })
+      t.is(error.reason, 'forbidden')
+    }
+    await ann.publish('ask', '')
+    await t.throwsAsync(service.respond(await next(), {}), {
+      instanceOf: BadOption,
+      message: /not a request/,
+    })
 
-  const attempts: number[] = []
-  await service.respond('ask', { group: 'g' }, ({ attempt }) => ({ calls: attempts.push(attempt) }))
-  for (const properties of [{}, { responseTopic: 'news' }]) {
-    const [warning] = await Promise.all([once(service, 'warning'), ann.publish('ask', '', properties)])
-    t.regex(String(warning), /a reply to ann on ask was dropped: .*(not a request|is denied)/)
-  }
-  for (const responseTopic of allowed) {
-    await ann.publish('ask', '', { responseTopic })
-    t.is((await ann.next()).topic, responseTopic)
-  }
-  t.deepEqual(attempts, [1, 1, 1, 1])
-  t.like((await Promise.all([service.request('news', {}), ann.echo()]))[0], { user: 'ann' })
-})
+    const attempts: number[] = []
+    await service.respond('ask', { group: 'g' }, ({ attempt }) => ({ calls: attempts.push(attempt) }))
+    for (const properties of [{}, { responseTopic: 'news' }]) {
+      const [warning] = await Promise.all([once(service, 'warning'), ann.publish('ask', '', properties)])
+      t.regex(String(warning), /a reply to ann on ask was dropped: .*(not a request|is denied)/)
+    }
+    for (const responseTopic of allowed) {
+      await ann.publish('ask', '', { responseTopic })
+      t.is((await ann.next()).topic, responseTopic)
+    }
+    t.deepEqual(attempts, [1, 1, 1, 1])
+    t.like((await Promise.all([service.request('news', {}), ann.echo()]))[0], { user: 'ann' })
+  },
+)
 
 test.serial('open requests in both directions are answered after the root has died', async (t) => {
   const { cluster, port } = await setUp(t)

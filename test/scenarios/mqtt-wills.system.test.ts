@@ -72,7 +72,7 @@ test.serial(
 )
 
 test.serial(
-  'wills that a partitioned server has published are discarded when it loses the merge',
+  'wills published by a partitioned server are discarded when it rejoins the side with the longer log',
   async (t) => {
     const { cluster, clients, signal, willsAt } = await startCluster(t, '60s', '100ms')
     // To c, this is a partition.

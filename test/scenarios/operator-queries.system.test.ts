@@ -88,7 +88,7 @@ test.serial('one server lists, pages and kicks the clients of every protocol in 
 })
 
 test.serial(
-  'a stopped server is named, and the clients of a killed one are reported as disconnected',
+  "operator queries name a server that does not answer, and report a killed server's clients as disconnected",
   async (t) => {
     const { cluster, a, b, c } = await setUp(t, ['--mqtt-will-grace', '500ms'])
     await callApi(a, '/access', {
@@ -153,7 +153,7 @@ test.serial(
 )
 
 test.serial(
-  'only the operator token or an operator pass opens the routes, and bad input gets a clear error',
+  'operator routes require the operator token or a pass issued for it, and invalid input gets a clear error',
   async (t) => {
     const cluster = new RealCluster(t)
     await cluster.startClock()

@@ -78,41 +78,47 @@ test.serial('a peer list without a secret, or with a bad address, is a usage err
   }
 })
 
-test.serial('doctor reports a crashed root until it returns, and no server that has shut down', async (t) => {
-  const cluster = new RealCluster(t)
-  for (const [letter, parent] of ['a', 'ba', 'ca', 'db'])
-    await cluster.startServer(letter!, parent, ['--name', letter!])
-  await cluster.kill('a')
-  await cluster.untilOneTree('b', 'c', 'd')
-  for (const letter of ['c', 'd']) t.regex(await doctor(t, cluster, letter), /^a was lost \d+ s ago[^\n]*$/)
-  cluster.server('d').child.kill('SIGTERM')
-  await cluster.server('d').ended
-  await cluster.startServer('a', 'c', ['--name', 'a'])
-  t.is(await doctor(t, cluster, 'a'), '')
-})
+test.serial(
+  'jwp doctor reports a crashed root until it returns, but not a server that shut down gracefully',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    for (const [letter, parent] of ['a', 'ba', 'ca', 'db'])
+      await cluster.startServer(letter!, parent, ['--name', letter!])
+    await cluster.kill('a')
+    await cluster.untilOneTree('b', 'c', 'd')
+    for (const letter of ['c', 'd']) t.regex(await doctor(t, cluster, letter), /^a was lost \d+ s ago[^\n]*$/)
+    cluster.server('d').child.kill('SIGTERM')
+    await cluster.server('d').ended
+    await cluster.startServer('a', 'c', ['--name', 'a'])
+    t.is(await doctor(t, cluster, 'a'), '')
+  },
+)
 
-test.serial('options that differ are logged on both sides and reported, without their secrets', async (t) => {
-  const cluster = new RealCluster(t)
-  const auth = (password: string): string[] => ['--auth-url', `http://localhost:${port}/?key=${password}`]
-  const port = await cluster.portFor('nothing')
-  const a = await cluster.startServer('a', undefined, [
-    '--name',
-    'a',
-    '--access',
-    'closed',
-    ...auth('hunter2'),
-  ])
-  const b = await cluster.startServer('b', 'a', ['--name', 'b', '--heartbeat', '0.25s', ...auth('hunter3')])
-  await until('both warn', () => [a, b].every((server) => server.printed().includes('--auth-url differs')))
-  t.regex(a.printed(), /--access is closed here, but open at b: it must match on all servers/)
-  t.regex(b.printed(), /--access is open here, but closed at a/)
-  t.deepEqual((await doctor(t, cluster, 'a')).split('\n').sort(), [
-    '--access differs: closed at a; open at b',
-    '--auth-url differs: hidden value 1 at a; hidden value 2 at b',
-  ])
-  t.deepEqual(
-    (await cluster.status('a'))?.settings?.find(({ flag }) => flag === '--auth-url'),
-    { flag: '--auth-url', value: 'set' },
-  )
-  t.notRegex(cluster.logs(), /hunter/)
-})
+test.serial(
+  'two servers with mismatched options both log the mismatch, and jwp doctor reports it without revealing secrets',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    const auth = (password: string): string[] => ['--auth-url', `http://localhost:${port}/?key=${password}`]
+    const port = await cluster.portFor('nothing')
+    const a = await cluster.startServer('a', undefined, [
+      '--name',
+      'a',
+      '--access',
+      'closed',
+      ...auth('hunter2'),
+    ])
+    const b = await cluster.startServer('b', 'a', ['--name', 'b', '--heartbeat', '0.25s', ...auth('hunter3')])
+    await until('both warn', () => [a, b].every((server) => server.printed().includes('--auth-url differs')))
+    t.regex(a.printed(), /--access is closed here, but open at b: it must match on all servers/)
+    t.regex(b.printed(), /--access is open here, but closed at a/)
+    t.deepEqual((await doctor(t, cluster, 'a')).split('\n').sort(), [
+      '--access differs: closed at a; open at b',
+      '--auth-url differs: hidden value 1 at a; hidden value 2 at b',
+    ])
+    t.deepEqual(
+      (await cluster.status('a'))?.settings?.find(({ flag }) => flag === '--auth-url'),
+      { flag: '--auth-url', value: 'set' },
+    )
+    t.notRegex(cluster.logs(), /hunter/)
+  },
+)

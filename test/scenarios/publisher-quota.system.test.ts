@@ -4,7 +4,7 @@ import { connect, MessageRefused, register, type Connection } from '@jwp/client'
 import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 
-test("restarts do not reset a user's publisher quota, and refusals are definite", async (t) => {
+test("restarts do not reset a user's publisher quota, and refused messages are reported as certainly not published", async (t) => {
   const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string) =>
     cluster.startServer(letter, parent, [

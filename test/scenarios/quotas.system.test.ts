@@ -132,31 +132,34 @@ test.serial('connections, queues and churn stay within the heap, and leave room 
   t.regex(cluster.server('a').printed(), /the socket buffers are full/)
 })
 
-test.serial('sessions are listed, shown and deleted at another server', async (t) => {
-  const { cluster, start, jwp } = await startCluster(t)
-  const b = await start('b', 'a')
-  const session = { clientId: 'lamp\u202e', clean: false }
-  const [mine, theirs] = [new RawMqtt(t, b.port, 4), new RawMqtt(t, b.port, 4)]
-  await mine.connect({ ...session, username: 'modest', password: Buffer.from('secret of modest') })
-  await theirs.connect(session)
-  await mine.subscribe('lamp/#', { qos: 1 })
-  await cluster.untilOneTree('a', 'b')
-  const shown = await jwp('sessions', 'show', session.clientId, '--user', 'modest')
-  t.regex(shown, /modest +1 +[\d.]+ KiB +at localhost:\d+[^]*modest +1 +lamp\/#/)
-  t.false(shown.includes('\u202e'))
-  for (const argv of [['delete'], ['show'], ['list', 'x'], ['delete', session.clientId]])
-    t.regex(await jwp('sessions', ...argv), /^2 /)
-  t.regex(await jwp('sessions', 'delete', 'nobody'), /^1 .*no matching session/)
-  t.regex(await jwp('sessions', 'delete', '--offline'), /^0 done: deleted 0 sessions/)
-  t.regex(
-    await jwp('sessions', 'delete', session.clientId, '--user', 'modest'),
-    /^0 done: deleted 1 session /,
-  )
-  await mine.closed()
-  t.false(theirs.isClosed)
-  const again = new RawMqtt(t, b.port, 4)
-  t.false(
-    (await again.connect({ ...session, username: 'modest', password: Buffer.from('secret of modest') }))
-      .sessionPresent,
-  )
-})
+test.serial(
+  'MQTT sessions can be listed, shown and deleted through a server other than their own',
+  async (t) => {
+    const { cluster, start, jwp } = await startCluster(t)
+    const b = await start('b', 'a')
+    const session = { clientId: 'lamp\u202e', clean: false }
+    const [mine, theirs] = [new RawMqtt(t, b.port, 4), new RawMqtt(t, b.port, 4)]
+    await mine.connect({ ...session, username: 'modest', password: Buffer.from('secret of modest') })
+    await theirs.connect(session)
+    await mine.subscribe('lamp/#', { qos: 1 })
+    await cluster.untilOneTree('a', 'b')
+    const shown = await jwp('sessions', 'show', session.clientId, '--user', 'modest')
+    t.regex(shown, /modest +1 +[\d.]+ KiB +at localhost:\d+[^]*modest +1 +lamp\/#/)
+    t.false(shown.includes('\u202e'))
+    for (const argv of [['delete'], ['show'], ['list', 'x'], ['delete', session.clientId]])
+      t.regex(await jwp('sessions', ...argv), /^2 /)
+    t.regex(await jwp('sessions', 'delete', 'nobody'), /^1 .*no matching session/)
+    t.regex(await jwp('sessions', 'delete', '--offline'), /^0 done: deleted 0 sessions/)
+    t.regex(
+      await jwp('sessions', 'delete', session.clientId, '--user', 'modest'),
+      /^0 done: deleted 1 session /,
+    )
+    await mine.closed()
+    t.false(theirs.isClosed)
+    const again = new RawMqtt(t, b.port, 4)
+    t.false(
+      (await again.connect({ ...session, username: 'modest', password: Buffer.from('secret of modest') }))
+        .sessionPresent,
+    )
+  },
+)

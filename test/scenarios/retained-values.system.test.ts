@@ -155,7 +155,7 @@ test.serial('a watcher catches up with the changes that an ACL has hidden from i
 
 for (const isArchived of [false, true])
   test.serial(
-    `a watcher learns of a removal that its backlog in the ${isArchived ? 'history' : 'log'} lacks`,
+    `a watcher of retained messages learns of a removal that is missing from its backlog in the ${isArchived ? 'history' : 'log'}`,
     async (t) => {
       const { client, address, cluster } = await startCluster(t, false, ['--retention-bytes', '1MiB'])
       const account = { username: 'ann', secret: 'horse' }
@@ -187,31 +187,34 @@ for (const isArchived of [false, true])
     },
   )
 
-test.serial('the counter and the lock of the guide survive the loss of the root', async (t) => {
-  const { client, cluster } = await startCluster(t, true)
-  const [a, b, c] = [await client('a'), await client('b'), await client('c')]
-  const counts: number[] = []
-  await Promise.all(
-    [a, b, c].map(async (each) => {
-      for (let k = 0; k < 20; k++)
-        if (counts.push(await increment(each, 'count')) === 30) await cluster.kill('a')
-    }),
-  )
-  t.deepEqual(
-    counts.sort((x, y) => x - y),
-    Array.from({ length: 60 }, (_, k) => k + 1),
-  )
+test.serial(
+  "the guide's compare-and-set recipes for a counter and a lock survive the loss of the root",
+  async (t) => {
+    const { client, cluster } = await startCluster(t, true)
+    const [a, b, c] = [await client('a'), await client('b'), await client('c')]
+    const counts: number[] = []
+    await Promise.all(
+      [a, b, c].map(async (each) => {
+        for (let k = 0; k < 20; k++)
+          if (counts.push(await increment(each, 'count')) === 30) await cluster.kill('a')
+      }),
+    )
+    t.deepEqual(
+      counts.sort((x, y) => x - y),
+      Array.from({ length: 60 }, (_, k) => k + 1),
+    )
 
-  const winners = (await Promise.all([a, b, c].map((each) => tryLock(each, 'lock', 600)))).filter(Boolean)
-  t.is(winners.length, 1)
-  const first = winners[0]!
-  t.deepEqual(await Promise.all([first.renew(), first.release(), first.renew()]), [true, true, false])
-  const second = (await tryLock(b, 'lock', 1))!
-  await eventually('the lease ends', async () => (await c.retained('lock')) === undefined)
-  const third = (await tryLock(c, 'lock', 600))!
-  t.true(first.token < second.token && second.token < third.token)
-  t.deepEqual([await second.renew(), await second.release(), await third.renew()], [false, false, true])
-})
+    const winners = (await Promise.all([a, b, c].map((each) => tryLock(each, 'lock', 600)))).filter(Boolean)
+    t.is(winners.length, 1)
+    const first = winners[0]!
+    t.deepEqual(await Promise.all([first.renew(), first.release(), first.renew()]), [true, true, false])
+    const second = (await tryLock(b, 'lock', 1))!
+    await eventually('the lease ends', async () => (await c.retained('lock')) === undefined)
+    const third = (await tryLock(c, 'lock', 600))!
+    t.true(first.token < second.token && second.token < third.token)
+    t.deepEqual([await second.renew(), await second.release(), await third.renew()], [false, false, true])
+  },
+)
 
 test.serial('sendRaw, HTTP and the command line share one compare-and-set', async (t) => {
   const { client, post, get, jwp } = await startCluster(t, true)

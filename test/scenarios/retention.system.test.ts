@@ -3,7 +3,7 @@ import { connect } from '@jwp/client'
 import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('policies are set, listed and removed, purges are audited, and nonsense is rejected', async (t) => {
+test('retention policies are set, listed and removed, purges are audited, and invalid arguments are rejected', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   await cluster.startOnDisk('a')

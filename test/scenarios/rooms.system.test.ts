@@ -117,7 +117,7 @@ test.serial(
   },
 )
 
-test.serial('MQTT and SSE clients read the members, and cannot forge one', async (t) => {
+test.serial("MQTT and SSE clients can read a room's members, but cannot forge one", async (t) => {
   const cluster = new RealCluster(t)
   const { port } = await cluster.startServer('a')
   const room = (await open(t, port)).presence<string>('chat/1')

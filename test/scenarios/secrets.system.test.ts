@@ -81,7 +81,7 @@ test('no secret is in logs, status, metrics, trees or lists of processes', async
       t.false(text.includes(secret), `the secret ${whose} is in ${where}`)
 })
 
-test('`jwp up` hands secrets to its servers in no command line', async (t) => {
+test('jwp up never passes secrets to its servers on the command line', async (t) => {
   const cluster = new RealCluster(t)
   const data = join(cluster.folder, 'data')
   const first = await freePort()

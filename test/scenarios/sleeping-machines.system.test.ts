@@ -49,7 +49,7 @@ const untilLogged = (process: JwpProcess, words: RegExp): Promise<true> =>
 const aheadOfUs = (unixMs: number): number => unixMs - Date.now()
 const isAbout = (ms: number, wantedMs: number): boolean => Math.abs(ms - wantedMs) < slackMs
 
-test('hybrid time jumps forward after a suspend, and does not follow the wall clock back', async (t) => {
+test('without a clock server, timestamps jump forward after a suspend, and do not follow the wall clock back', async (t) => {
   const cluster = new RealCluster(t, { productTimeouts: true })
   const machine = new SleepingMachine(cluster.folder, 'a')
   const a = await cluster.startServer('a', undefined, [], { environment: machine.environment })

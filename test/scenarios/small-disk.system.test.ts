@@ -50,7 +50,7 @@ async function onDiskOf(t: ExecutionContext, size: string) {
 }
 
 withMount(
-  'a policy that outgrows the disk keeps the newest messages, and aborts a stalled backup',
+  'when the history outgrows the disk, the server keeps the newest messages and aborts a stalled backup',
   async (t) => {
     const { cluster, chat, start, keepForAMonth, publish } = await onDiskOf(t, '128m')
     const server = await start()

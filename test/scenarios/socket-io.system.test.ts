@@ -357,7 +357,7 @@ test('requests fail during a partition, and a recovery after the merge repeats n
   t.deepEqual([...winner.errors, ...loser.errors], [])
 })
 
-test('a burst of sixty 1 MB events arrives, and beyond the limit its client must reconnect', async (t) => {
+test("a burst of sixty 1 MB events is delivered, and a burst beyond the adapter's limit makes its recipient reconnect", async (t) => {
   const cluster = new RealCluster(t)
   const node = await nodeOn(t, await connectionTo(t, await cluster.startServer('a')))
   const bystander = await greeted(t, node)

@@ -94,7 +94,7 @@ test('a group, a device and an MQTT session get messages that only a distant ser
   t.deepEqual(await work(await connectTo(t, cluster, 'b'), count), numbers(count))
 })
 
-test('jobs whose segment is missing wait for a known server that starts late', async (t) => {
+test('jobs whose history file is missing wait for a late-starting server that has a copy', async (t) => {
   const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string) =>
     cluster.startServer(letter, parent, [...shortLog, '--data', join(cluster.folder, letter)])

@@ -42,7 +42,7 @@ async function assertGuarded(
 }
 
 test.serial(
-  'with etcd at NOSPACE, servers report that the cluster record cannot be written, and refuse a drain',
+  "with etcd out of space, servers report that the cluster's membership record cannot be written, and refuse a drain",
   async (t) => {
     const etcd = await EtcdProcess.start()
     t.teardown(() => etcd.end())
@@ -70,7 +70,7 @@ test.serial(
 )
 
 test.serial(
-  'with a clock that cannot create files, servers report that the cluster record cannot be written, and refuse a drain',
+  "with a clock that cannot create files, servers report that the cluster's membership record cannot be written, and refuse a drain",
   async (t) => {
     const cluster = new RealCluster(t)
     await cluster.startClock()

@@ -18,7 +18,7 @@ const numbersOf = (client: LineClient): number[] =>
 const isOneRun = (numbers: readonly number[], last: number): boolean =>
   numbers.at(-1) === last && numbers.every((n, i) => n === numbers[0]! + i)
 
-test('after a blackout only users who came back are online, and no user has missed anything', async (t) => {
+test('after all servers crash and restart, only users who reconnected are online, and no user has missed a message', async (t) => {
   const cluster = new RealCluster(t, { productTimeouts: true })
   await cluster.startClock()
   const start = (letter: string, parent?: string) =>

@@ -127,7 +127,7 @@ test('a new server or tool that contacts an old server exits with code 4 and an 
   t.regex(tree.printed(), /no protocol version in common: this jwp speaks versions 2 to 3, that server/)
 })
 
-test('with an incompatible clock, the root uses hybrid time and logs why', async (t) => {
+test('with an incompatible clock server, the root falls back to its local (hybrid) time and logs why', async (t) => {
   const cluster = new RealCluster(t)
   const old = await startFakePeer(t, (message) => ({
     ...message,

@@ -29,7 +29,7 @@ const wrong: readonly [path: string, text: string][] = [
 ]
 
 for (const [path, text] of wrong) {
-  test(`${path} must not contain: ${text}`, (t) => {
+  test(`the import check rejects this line in ${path}: ${text}`, (t) => {
     t.is(wrongImports([{ path, text }]).length, 1)
   })
 }

@@ -21,7 +21,7 @@ test('a commit hash is detected, unlike a number, a word or a link target', (t) 
   t.deepEqual(commitHashes([{ path: 'a.md', text }]), ['a.md: 2d5258b8', 'a.md: fe26327'])
 })
 
-test('a link to a file or a heading that is not there is noticed', (t) => {
+test('the link check detects a missing file or heading', (t) => {
   const files = [
     {
       path: 'docs/a.md',
@@ -47,7 +47,7 @@ test('links in code, and links to the web, are not checked', (t) => {
   t.deepEqual(brokenLinks([{ path: 'a.md', text }]), ['a.md: #no-heading'])
 })
 
-test('a long line is noticed, and one in a table or in code is not', (t) => {
+test('the line-length check detects a long line, except in tables and code', (t) => {
   const long = 'word '.repeat(30)
   const text = ['short', long, `| ${long} |`, '```', long, '```', `- ${long}`].join('\n')
   t.deepEqual(longLines([{ path: 'a.md', text }]), ['a.md:2: 150 columns', 'a.md:7: 152 columns'])

@@ -29,7 +29,7 @@ test("the project's word list is sorted, and has no word that the dictionary has
   )
 })
 
-test('a misspelling is noticed with its line, and code is not looked at', (t) => {
+test('the spelling check reports a misspelling with its line number, and ignores code', (t) => {
   const text = [
     'A sevrer, `sevrer`, and [a sevrer](sevrer.md) of `one',
     'sevrer` or --sevrer SEVRER sevrer/x.',

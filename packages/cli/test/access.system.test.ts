@@ -20,7 +20,7 @@ test('jwp access adds, lists and removes rules on a local server without being g
   t.is(wrong.exitCode, 2)
 })
 
-test('rules with placeholders, literal ones and reserved filters are listed as they are typed', async (t) => {
+test('jwp access lists ACL rules as they were typed, including placeholders, --literal and reserved filters', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)

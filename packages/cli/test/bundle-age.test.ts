@@ -33,7 +33,7 @@ function packageIn(t: ExecutionContext): {
   return { isBundleNew, compile, clean }
 }
 
-test('the bundle of an installed package, which has no build stamps, is up to date', (t) => {
+test('the CLI bundle counts as up to date in an installed package, which has no compiler build-info files', (t) => {
   t.true(packageIn(t).isBundleNew())
 })
 
@@ -51,7 +51,7 @@ test("a checkout's bundle is up to date until the compiler writes again", (t) =>
   t.false(isBundleNew())
 })
 
-test('a build stamp older than recorded, as in a copied checkout, also makes the bundle stale', (t) => {
+test('the CLI bundle is stale if a compiler build-info file is older than at bundling time, as in a copied checkout', (t) => {
   const { isBundleNew, compile } = packageIn(t)
   compile(writtenMs - 60_000)
   t.false(isBundleNew())

@@ -54,7 +54,7 @@ test('CPU starvation suspends the total-order check as a pause would', (t) => {
   t.is(orderExemption([struck(kill, 0, 500)], [{ fromMs: 0, toMs: 500 }]), busyMachine, 'an election')
 })
 
-test('after a blackout, total order is required only if the servers restart close together', (t) => {
+test('after all servers were down at once, jwp chaos requires total order only if they restart close together', (t) => {
   const blackout: Fault = { kind: 'blackout', backAfterMs: 1_000 }
   t.is(orderExemption([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_800 }]), undefined)
   t.regex(orderExemption([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_900 }])!, /too far apart/)
@@ -78,7 +78,7 @@ test('messages exempt from total order are still checked for per-publisher order
   t.regex(auditDeliveries(notes, swapped, () => false).examples[0]!, /y received p\/1 out of publisher order/)
 })
 
-test('an order exemption for a round in which nothing was sent covers no messages', (t) => {
+test('waiving total order for a round of faults in which nothing was sent exempts no messages', (t) => {
   const sent: (() => void)[] = []
   const publisher = new SteadyPublisher('p', 10, () => new Promise<void>((resolve) => sent.push(resolve)))
   const free = new OrderExemptions([publisher])

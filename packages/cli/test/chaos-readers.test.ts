@@ -70,7 +70,7 @@ test("the topic checker spans a device's connections, and allows redelivery only
   t.deepEqual(judge('odd', visit('p1 q1 q1', 1), visit('p3')), { twice: 1 }, 'within one visit nothing may')
 })
 
-test('no redelivery is allowed after a graceful close, a little after an abrupt one, and more after a fault', (t) => {
+test('the chaos checker allows no redelivery after a graceful close, a little after an abrupt one, and more after a fault', (t) => {
   const left = { leftMs: 10_000, backMs: 12_000 }
   t.is(mayRepeatFrom({ ...left, isAbrupt: false }, []), Infinity)
   t.is(mayRepeatFrom({ ...left, isAbrupt: true }, []), 9_000)

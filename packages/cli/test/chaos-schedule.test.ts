@@ -68,7 +68,7 @@ test('a schedule uses only the requested fault families, and every kind of fault
   ])
 })
 
-test('a schedule without --data has no blackout', (t) => {
+test('a fault schedule without --data never kills all servers at once', (t) => {
   for (let seed = 1; seed <= 50; seed++) t.false(faultsOf({ seed }).some(({ kind }) => kind === 'blackout'))
 })
 

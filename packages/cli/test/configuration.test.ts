@@ -248,7 +248,7 @@ test('a secret in a configuration file that all users can read gets a warning', 
   )
 })
 
-test('started servers inherit no variable that names a folder, a port or a configuration file', (t) => {
+test('servers that jwp spawns inherit no environment variable that names a folder, a port or a configuration file', (t) => {
   for (const name of [
     'JWP_DATA',
     'JWP_CONFIG',

@@ -34,7 +34,7 @@ test('the audit passes if all receivers get every message in the same order', (t
   t.true(isClean(result))
 })
 
-test('an acknowledged message is lost once per receiver that lacks it', (t) => {
+test('the audit counts an acknowledged message as lost once for each receiver that lacks it', (t) => {
   const result = auditDeliveries([p, q], [receiver('x', 'p1 q1 p2 q2'), receiver('y', 'p1 q1 p2')])
   t.is(result.lost, 3)
   t.is(result.outOfOrder, 0)
@@ -57,7 +57,7 @@ test('the audit counts a repeated delivery as a duplicate, not as out of order',
   t.is(result.outOfOrder, 0)
 })
 
-test('two receivers with different orders are out of order, though each publisher is in order', (t) => {
+test("the audit reports two receivers that disagree on the order, even if each publisher's own order is kept", (t) => {
   const result = auditDeliveries([p, q], [receiver('x', 'p1 q1 p2 q2 p3'), receiver('y', 'p1 p2 q1 q2 p3')])
   t.is(result.outOfOrder, 1)
 })

@@ -78,7 +78,7 @@ test('jwp tree draws each server once if inconsistent statuses form a cycle', (t
   t.false(isWhole(view))
 })
 
-test("a tree is not whole if a parent does not list its child, or a child's ancestry ends at another root", (t) => {
+test("a tree counts as inconsistent if a parent does not list its child, or a child's ancestry ends at another root", (t) => {
   const root = status('a', { role: 'root', children: 'b', clock: 'clock' })
   t.true(isWhole({ servers: [root, status('b', { parents: 'a' })], silent: [] }))
   t.false(isWhole({ servers: [{ ...root, children: [] }, status('b', { parents: 'a' })], silent: [] }))

@@ -22,7 +22,7 @@ test('a history page bound is a cursor, a valid date or an age with a unit', (t)
     t.throws(() => pageBound.read(text), { message: /expected a cursor/ }, text)
 })
 
-test('times may be compact dates and ages in words, and a bound may be in the future', (t) => {
+test("a time argument may be a compact date or an age in words, and a history page's bound may be in the future", (t) => {
   const dayMs = 86_400_000
   for (const kind of [moment, pageBound]) {
     t.is(kind.read('20240102'), Date.UTC(2024, 0, 1, 15))

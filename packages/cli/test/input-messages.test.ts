@@ -34,7 +34,7 @@ test('each JSON document is one message, however it is indented and encoded', as
   t.deepEqual(await read('{"list": [\n{"a": 1},\n{"b": "}\\"]"}\n]}'), [{ list: [{ a: 1 }, { b: '}"]' }] }])
 })
 
-test('no part of an invalid document is a message', async (t) => {
+test('when a JSON document in the input is invalid, none of its nested objects is read as a message', async (t) => {
   for (const input of [
     '[\n{"a": 1}\n]',
     '{\n  "list": [\n    {"a": 1}\n',

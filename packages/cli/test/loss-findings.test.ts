@@ -5,7 +5,7 @@ import { historyFindings, lossFindings } from '#dist/doctor/loss-findings.js'
 
 const found = (...losses: LossStatus[]) => lossFindings({ name: asServerName('a'), losses })
 
-test('a loss is reported for a day, with its cause and a remedy', (t) => {
+test('jwp doctor reports a message loss for a day, with its cause and a remedy', (t) => {
   const loss = { kind: 'pending', cause: 'backlog-bytes', count: 7 }
   t.deepEqual(found({ ...loss, agoMs: 180_000 }, { ...loss, agoMs: 86_400_000 }), [
     {
@@ -21,7 +21,7 @@ test('jwp doctor shows unknown loss kinds and causes from a newer server', (t) =
   t.is(what, 'a lost 2 messages, most recently just now: new')
 })
 
-test('a disk is reported before the history stops growing, and is an error once pending work is at risk', (t) => {
+test('jwp doctor warns of low disk space before the history stops growing, and reports an error once backlogs are at risk', (t) => {
   const withFree = (free: number) => {
     const disk = { free, floor: 100, reserve: 10 }
     const history = { bytes: 0, messages: 0, capacity: 0, toCopy: 0, missing: 0, disk }

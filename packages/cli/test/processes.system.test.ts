@@ -145,7 +145,7 @@ test.serial('jwp up stops all its processes gracefully on Ctrl-C', async (t) => 
   t.regex(ended.stdout, /clock.*stopped/)
 })
 
-test.serial('jwp up --json: each line of clock and servers is JSON', async (t) => {
+test.serial('with jwp up --json, every output line of the clock and the servers is JSON', async (t) => {
   const jwp = session(t)
   const base = await freePortRange(2)
   const up = await jwp.startUntil(

@@ -71,7 +71,7 @@ test.serial(
 )
 
 test.serial(
-  "if the clock's cluster record is damaged, missing or rolled back, no root is elected until an operator promotes one",
+  "if the clock's stored term, root and members are damaged, missing or rolled back, no root is elected until an operator promotes one",
   async (t) => {
     t.timeout(300_000)
     const under = await FleetUnderTest.start(t, strict)
@@ -128,7 +128,7 @@ test.serial(
 )
 
 test.serial(
-  'a cluster becomes strict by a restart, keeps its data, and refuses the other mode',
+  'a cluster restarted with --strict keeps its data, and then refuses a server without that flag',
   async (t) => {
     t.timeout(300_000)
     const options = { data: true, strict: false }
@@ -169,43 +169,46 @@ test.serial(
   },
 )
 
-test.serial('of simultaneous compare-and-sets one wins, and only it is delivered', async (t) => {
-  t.timeout(300_000)
-  const under = await FleetUnderTest.start(t, strict)
-  const root = await under.untilHealed()
-  const clients = await Promise.all(under.fleet.names.map((name) => clientAt(t, under, name)))
-  const winners: number[] = []
-  let ifLast: string | null = null
-  let firstCursor = ''
-  for (let round = 0; round < 6; round++) {
-    const sends: Promise<{ readonly cursor?: string | undefined }>[] = clients.map((client, k) =>
-      client.send({ move: 10 * round + k }, { topic: 'turn', retain: true, ifLast }),
-    )
-    if (round === 3) await under.fleet.process(root).kill()
-    const results = await Promise.allSettled(sends)
-    t.is(results.filter(({ status }) => status === 'fulfilled').length, 1)
-    for (const [k, result] of results.entries()) {
-      if (result.status === 'rejected') {
-        t.true(result.reason instanceof MessageRefused && result.reason.reason === 'conflict')
-        continue
+test.serial(
+  'exactly one of several simultaneous compare-and-set publishes succeeds, and only its message is delivered',
+  async (t) => {
+    t.timeout(300_000)
+    const under = await FleetUnderTest.start(t, strict)
+    const root = await under.untilHealed()
+    const clients = await Promise.all(under.fleet.names.map((name) => clientAt(t, under, name)))
+    const winners: number[] = []
+    let ifLast: string | null = null
+    let firstCursor = ''
+    for (let round = 0; round < 6; round++) {
+      const sends: Promise<{ readonly cursor?: string | undefined }>[] = clients.map((client, k) =>
+        client.send({ move: 10 * round + k }, { topic: 'turn', retain: true, ifLast }),
+      )
+      if (round === 3) await under.fleet.process(root).kill()
+      const results = await Promise.allSettled(sends)
+      t.is(results.filter(({ status }) => status === 'fulfilled').length, 1)
+      for (const [k, result] of results.entries()) {
+        if (result.status === 'rejected') {
+          t.true(result.reason instanceof MessageRefused && result.reason.reason === 'conflict')
+          continue
+        }
+        winners.push(10 * round + k)
+        ifLast = result.value.cursor!
+        firstCursor ||= ifLast
       }
-      winners.push(10 * round + k)
-      ifLast = result.value.cursor!
-      firstCursor ||= ifLast
     }
-  }
-  const replayed: unknown[] = []
-  for await (const { activity } of clients[0]!.subscribe('turn', { from: { cursor: firstCursor } })) {
-    replayed.push(activity.move)
-    if (activity.move === winners.at(-1)) break
-  }
-  t.deepEqual(replayed, winners.slice(1))
-  const { messages } = await clients[1]!.history('#', { after: firstCursor })
-  t.deepEqual(
-    messages.map(({ activity }) => activity.move),
-    winners.slice(1),
-  )
-})
+    const replayed: unknown[] = []
+    for await (const { activity } of clients[0]!.subscribe('turn', { from: { cursor: firstCursor } })) {
+      replayed.push(activity.move)
+      if (activity.move === winners.at(-1)) break
+    }
+    t.deepEqual(replayed, winners.slice(1))
+    const { messages } = await clients[1]!.history('#', { after: firstCursor })
+    t.deepEqual(
+      messages.map(({ activity }) => activity.move),
+      winners.slice(1),
+    )
+  },
+)
 
 test.serial("a strict server does not start a new cluster on another cluster's clock", async (t) => {
   t.timeout(300_000)
@@ -223,14 +226,17 @@ test.serial("a strict server does not start a new cluster on another cluster's c
   t.is(await under.untilHealed(), root)
 })
 
-test.serial('in default mode, a paused root that has most publishers keeps total order', async (t) => {
-  t.timeout(300_000)
-  const under = await FleetUnderTest.start(t, {})
-  await under.startClients('a', 'a', 'a', 'a', 'b', 'c')
-  under.fleet.process('a').pause()
-  await eventually('another root', async () => ['b', 'c'].includes((await under.rootsOf('b'))[0]!))
-  under.fleet.process('a').resume()
-  t.not(await under.untilHealed(), 'a')
-  await under.untilReceived(30)
-  await assertOneOrder(t, under)
-})
+test.serial(
+  'in default mode, total order survives a failover from a paused root that serves most publishers',
+  async (t) => {
+    t.timeout(300_000)
+    const under = await FleetUnderTest.start(t, {})
+    await under.startClients('a', 'a', 'a', 'a', 'b', 'c')
+    under.fleet.process('a').pause()
+    await eventually('another root', async () => ['b', 'c'].includes((await under.rootsOf('b'))[0]!))
+    under.fleet.process('a').resume()
+    t.not(await under.untilHealed(), 'a')
+    await under.untilReceived(30)
+    await assertOneOrder(t, under)
+  },
+)

@@ -116,7 +116,7 @@ test('Ctrl-D ends the input, and later output is written as ordinary lines', asy
   t.deepEqual((await rows()).slice(-1), ['bye'])
 })
 
-test('rows are counted as a terminal wraps', (t) => {
+test('rowsAbove counts rows in the same way as a terminal wraps text', (t) => {
   t.is(rowsAbove('', 10), 0)
   t.is(rowsAbove('x'.repeat(9), 10), 0)
   t.is(rowsAbove('x'.repeat(10), 10), 1)

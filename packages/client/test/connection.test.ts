@@ -32,7 +32,7 @@ async function join(
   return connection
 }
 
-test('publishes, gets a receipt and its own broadcast', async (t) => {
+test('a connection publishes a message, gets its acknowledgement, and receives its own broadcast', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server])
   const broadcasts: Broadcast[] = []
@@ -69,7 +69,7 @@ test('a connection resumes at its position on another server after a failover', 
   t.is((await receipt).id, 1)
 })
 
-test('iterates over broadcasts in order, and ends when it is closed', async (t) => {
+test('a loop over a connection yields broadcasts in order, and ends when the connection closes', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server])
   for (const n of [1, 2, 3]) server.broadcast(server.connections[0]!, { n })
@@ -112,7 +112,7 @@ test('a send that is awaited inside a slow loop is acknowledged', async (t) => {
   )
 })
 
-test('a program that leaves a loop can publish as before, and begin another loop', async (t) => {
+test('a program that breaks out of a for-await loop can still publish, and can start another loop', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server], { maxBuffered: 4 })
   server.broadcast(server.connections[0]!, { n: 1 })
@@ -151,7 +151,7 @@ for (let depth = 0; depth < 200; depth++) deep = { deep }
 for (const [what, activity] of Object.entries({
   'a cycle': cyclic,
   'a big integer': { big: 1n },
-  'too many levels': deep,
+  'too deep nesting': deep,
   'more than a line may hold': { text: 'x'.repeat(maxLineBytes) },
   'more than a line may hold, in UTF-8': { text: '€'.repeat(maxLineBytes / 2) },
   'an array as its value': [] as unknown as Record<string, unknown>,
@@ -167,7 +167,7 @@ for (const [what, activity] of Object.entries({
   })
 }
 
-test('closing waits for messages, then logs out', async (t) => {
+test('close waits for pending sends, and then logs out', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server])
   const receipts = [1, 2, 3].map((i) => connection.send({ i }))

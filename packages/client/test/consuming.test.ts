@@ -68,7 +68,7 @@ function joined() {
   }
 }
 
-test('the lease is renewed while jobs are held, and results are settled together', (t) => {
+test('a consumer renews its lease while it has jobs, and reports several results in one command', (t) => {
   const { jobs, at, finish } = joined()
   t.deepEqual(jobs(1, 1, 2), ['run 1.1', 'run 1.2'])
   t.deepEqual(at(999), [])
@@ -77,7 +77,7 @@ test('the lease is renewed while jobs are held, and results are settled together
   t.deepEqual(at(2_000), [])
 })
 
-test('handlers that have lost their jobs count against the concurrency, and their results are dropped', (t) => {
+test('a handler that is still running after its job was revoked counts against the concurrency, and its result is dropped', (t) => {
   const { jobs, hear, reconnect, finish } = joined()
   jobs(1, 1, 1)
   t.deepEqual(reconnect(), [resume(2, 1)])
@@ -153,7 +153,7 @@ test('after a temporary failure, a consumer waits and then rejoins its group', (
   t.deepEqual(at(1_000), [resume(2, 2)])
 })
 
-test('a consumer sends UNCONSUME if its concurrency update raced with the server ending its membership', (t) => {
+test('a consumer sends a leave request (UNCONSUME) if its concurrency update raced with the server ending its membership', (t) => {
   const { jobs, stop, hear } = joined()
   jobs(1, 1, 1)
   stop()

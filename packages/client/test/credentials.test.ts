@@ -90,7 +90,7 @@ test('HTTP requests with the same password are hashed once', async (t) => {
 
 // Short-lived logins must not wait behind the password hashes of other tests.
 test.serial(
-  'a token is renewed on the open connection, through a failing function and bad tokens',
+  'a token is renewed on the open connection, even if the token function first fails or returns invalid tokens',
   async (t) => {
     const servers = await serve(t)
     const watcher = await join(t, { servers, presence: true })
@@ -212,7 +212,7 @@ test('renew completes even if its response is queued behind unread messages', as
   for await (const { activity } of room) if ((t.is(activity['n'], count), ++count === 50)) break
 })
 
-test('a locked cluster refuses anonymous clients and registrations permanently', async (t) => {
+test('a cluster with anonymous logins and registration disabled refuses both with a permanent error', async (t) => {
   const servers = await serve(t, { anonymous: 'deny', registration: 'closed' })
   await t.throwsAsync(connect({ servers }), { instanceOf: LoginFailed, code: 'not-logged-in' })
   await t.throwsAsync(register({ servers, username: 'ann', secret: 'horse' }), { code: 'forbidden' })

@@ -50,7 +50,7 @@ function resume(bench: CoreBench, index: number, replay: readonly object[]): voi
   bench.say({ command: 'REPLAYED', filters: ['a'], id: 1 })
 }
 
-test('a durable subscription that resumes after a merge replays only what it lacks', (t) => {
+test('a durable subscription that resumes after a partition has healed replays only the messages that it lacks', (t) => {
   const bench = suspendedOnWinningSide()
   const merged = [1, 2, 3].map((n) => message(winning, 20 + n, n))
   for (const line of merged) bench.say(line)
@@ -59,7 +59,7 @@ test('a durable subscription that resumes after a merge replays only what it lac
 })
 
 for (const entries of [0, 1_000_000])
-  test(`a durable subscription that resumes ${entries} entries before a merge gets only what it lacks`, (t) => {
+  test(`a durable subscription that resumes ${entries} log entries before a healed partition's messages are appended again gets no duplicates`, (t) => {
     const bench = suspendedOnWinningSide()
     resume(bench, 20, [])
     for (const n of [1, 2, 3, 4]) bench.say(message(winning, 20 + entries + n, n))

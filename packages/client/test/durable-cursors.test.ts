@@ -52,7 +52,7 @@ for (const reader of ['the next run', 'the run that was there first'])
     t.deepEqual(await take(open(await run(), 'b'), 2), [2, 3])
   })
 
-test('a filter that is opened late gets its backlog, then live messages', async (t) => {
+test('a durable subscription that is opened after another gets its backlog, then live messages', async (t) => {
   const { run, publish } = await deviceWith(t, ['a', 'b'])
   await publish('b', range(0, 1_100))
   await publish('a', [0])
@@ -174,7 +174,7 @@ test('a failover during the backlog of one filter repeats nothing that another f
   t.deepEqual(await take(a, 1), [5])
 })
 
-test("a restarted subscriber gets a retained message that its filter had confirmed ahead of the device's cursor", async (t) => {
+test('a restarted device gets a retained message again, although that subscription had confirmed it while another one lagged', async (t) => {
   const { publisher, run, publish } = await deviceWith(t, ['a', 'b'])
   const first = await run()
   const fast = open(first, 'a')

@@ -87,7 +87,7 @@ function take(client: ClientInModel, counters: { others: number }, step: Step): 
 }
 
 for (const ackLevel of ['held', 'logged', 'everywhere'] satisfies AckLevel[]) {
-  test(`exactly once with acknowledgements at level ${ackLevel}`, (t) => {
+  test(`messages are logged and delivered exactly once through random failures, at ack level ${ackLevel}`, (t) => {
     const run = fc.property(fc.array(step, { minLength: 10, maxLength: 150 }), (steps) => {
       const client = new ClientInModel(serverCount, ackLevel)
       const counters = { others: 0 }

@@ -56,9 +56,9 @@ test('the backoff grows with each round in which all servers fail', (t) => {
 })
 
 for (const [what, rejection] of Object.entries({
-  'logs us in and hangs up': [welcomeLine()],
-  'takes the connection and hangs up': [],
-  'calls everything invalid': [{ command: 'INVALID_MESSAGE', info: 'no' }],
+  'accepts the login and then disconnects': [welcomeLine()],
+  'accepts the connection and then disconnects': [],
+  'rejects every command as invalid': [{ command: 'INVALID_MESSAGE', info: 'no' }],
 })) {
   test(`a server that ${what} is not tried in a tight loop`, (t) => {
     const bench = new CoreBench({ seeds: [serverAt(1)] })
@@ -112,7 +112,7 @@ test('a redirect resumes the session, and accepts a port given as a string', (t)
   t.like(lines(bench)[0], { command: 'LOGIN', resume: { publisher: 'me' } })
 })
 
-test('the end of the connection that brought a redirect does not abandon the next one', (t) => {
+test("when the redirecting server closes its connection, the client still logs in at the redirect's target", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say({ command: 'REDIRECT', hostname: 'jwp.test', port: 77 })

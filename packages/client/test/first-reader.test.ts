@@ -20,7 +20,7 @@ async function begin(
 
 const numbersUpTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1)
 
-test('a program that publishes, awaits the receipt and only then reads gets its own message', async (t) => {
+test('a program that starts reading only after its publish was acknowledged still gets its own message', async (t) => {
   const { connection } = await begin(t)
   await connection.send({ text: 'hello' })
   // Stands in for other work that a program does before it reads.

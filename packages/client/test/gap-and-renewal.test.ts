@@ -13,7 +13,7 @@ import {
 
 const logins = (bench: CoreBench) => linesIn(bench.take()).filter(({ command }) => command === 'LOGIN')
 
-test('after a gap, the client sends the correct lineage to the next server', (t) => {
+test('after a gap that spans whole terms, the client resumes at the next server with the correct last index of each term', (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   // Two whole terms lie in the gap: only the server can know where they ended.
@@ -33,7 +33,7 @@ test('after a gap, the client sends the correct lineage to the next server', (t)
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, [...lineage.slice(0, 3), ['4.d#1', 91]])
 })
 
-test('GAP alone gives the client its lineage, even if the server dies right after it', (t) => {
+test("a gap notice alone gives the client the log's term history, even if the server dies right after sending it", (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   const lineage = [
@@ -47,7 +47,7 @@ test('GAP alone gives the client its lineage, even if the server dies right afte
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, lineage)
 })
 
-test('a gap that moves backwards is a truncation, after which the client confirms exactly what it has handled', (t) => {
+test('the client treats a gap notice below its log position as a truncation, and then confirms only the messages that it has handled', (t) => {
   const bench = new CoreBench({ limits: { confirmEvery: 1 } })
   bench.logIn({ at: 50, lineage: [['1.a#1', 50]] })
   bench.say(broadcastLine({ epoch: '1.a#1', index: 51, n: 1 }))
@@ -92,7 +92,7 @@ function beRefusedUntilRenewal(bench: CoreBench) {
   throw new Error('the old session was never given up')
 }
 
-test('one server that lags is no reason to give up a session', (t) => {
+test('a client keeps its session if only one lagging server lacks its messages', (t) => {
   const { bench, open } = benchWithForgottenMessages()
   bench.advance(2)
   bench.give({ type: 'connected' })

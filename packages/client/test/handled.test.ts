@@ -45,7 +45,7 @@ test('once all broadcasts are handled, the confirmation also covers entries that
   t.deepEqual(confirmed(bench), [7])
 })
 
-test('reaching confirmEvery confirms immediately, and anonymous clients have no confirmation timer', (t) => {
+test('a client confirms immediately after handling confirmEvery messages, and an anonymous one never confirms on a timer', (t) => {
   const bench = named({ confirmEvery: 3 })
   hear(bench, 5, 6, 7, 8)
   bench.give({ type: 'handled', epoch, index: 7 })

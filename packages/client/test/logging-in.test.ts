@@ -44,7 +44,7 @@ test("the first login requests the client's features and names no session", (t) 
   ])
 })
 
-test('a later login sends the session and the received lineage, including hidden entries', (t) => {
+test('a reconnecting client sends its session and the last log index of each term, counting entries that were not delivered to it', (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   bench.say(broadcastLine({ epoch: '1.a#1', index: 5, n: 1 }))
@@ -61,7 +61,7 @@ test('a later login sends the session and the received lineage, including hidden
   })
 })
 
-test("an EPOCH below the client's position truncates its lineage", (t) => {
+test("a new-term notice (EPOCH) below the client's log position truncates the term history that it resumes with", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (let n = 1; n <= 5; n++) bench.say(broadcastLine({ epoch: '1.a#1', index: n, n }))
@@ -74,7 +74,7 @@ test("an EPOCH below the client's position truncates its lineage", (t) => {
   ])
 })
 
-test('an EPOCH of the previous term removes the whole later term from the lineage', (t) => {
+test("a notice (EPOCH) that returns to the previous term removes the later term from the client's term history", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (const index of [1, 2, 3]) bench.say(broadcastLine({ epoch: '1.a#1', index, n: index }))

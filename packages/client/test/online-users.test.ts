@@ -52,7 +52,7 @@ test("the online users start from the login's list, and each change is reported 
   t.deepEqual(presenceEvents(bench), [], 'known already')
 })
 
-test('a truncated list does not mark unlisted users offline, and at most 4,096 names are stored', (t) => {
+test('a truncated list of online users does not mark unlisted users offline, and the client stores at most 4,096 names', (t) => {
   const bench = new CoreBench({ presence: true })
   bench.logIn({ online: ['ann'] })
   bench.say({ command: 'ONLINE', online: ['bob'], onlineMore: true })

@@ -14,7 +14,7 @@ const limits = {
   keptBytesAfterLogged: 60,
 }
 const message = (ticket: number, bytes: number) => ({ ticket, bytes, activity: { bytes } })
-test('one message may be larger than every limit, but only one', (t) => {
+test('the outgoing queue accepts one message that exceeds every byte limit, but not a second', (t) => {
   const own = new OwnMessages(limits)
   t.true(own.add(message(1, 1_000)))
   t.false(own.add(message(2, 1_000)))

@@ -133,7 +133,7 @@ test('a graceful close waits for messages in flight', (t) => {
   t.deepEqual(linesIn(effects), [{ command: 'LOGOUT' }])
 })
 
-test('closing at once says of each message whether it may have been published', (t) => {
+test('an immediate close reports for each pending message whether it may have been published', (t) => {
   const bench = new CoreBench({ limits: { windowSize: 1 } })
   bench.logIn()
   const sent = bench.publish({})
@@ -151,7 +151,7 @@ test('closing at once says of each message whether it may have been published', 
   t.like(bench.takeAll('failed'), [{ ticket: after, mayHaveHappened: false }])
 })
 
-test('each message settles with its log position, whichever command reports it', (t) => {
+test('each publish resolves with its log position, whether the acknowledgement or the delivery reports it', (t) => {
   const bench = new CoreBench({ broadcasts: false })
   bench.logIn()
   for (let i = 0; i < 6; i++) bench.publish({ i })
@@ -184,7 +184,7 @@ const noRoom = {
   info: 'a new session cannot publish: it is full',
 }
 
-test('a session refused with no-room fails its messages as not published, and restarts its ids at 1', (t) => {
+test('when a full quota (no-room) refuses a new session, its messages fail as not published, and message ids restart at 1', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   const tickets = [bench.publish({ a: 1 }), bench.publish({ a: 2 })]
@@ -205,7 +205,7 @@ test('a session refused with no-room fails its messages as not published, and re
   t.like(messages(bench), [{ id: 1, activity: { a: 3 } }])
 })
 
-test('a no-room refusal does not fail a message that was already sent to an earlier server', (t) => {
+test('a full-quota refusal (no-room) does not fail a message that was already sent to an earlier server', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({ a: 1 })

@@ -59,7 +59,7 @@ test('only an empty payload clears a retained message, and an activity reads as 
   t.deepEqual(bytesOf(messages).map(String).sort(), ['{"text":"ON"}', '{}'])
 })
 
-test('raw payloads and activities keep their order over a change of servers', async (t) => {
+test('raw payloads and JSON messages keep their order across a failover', async (t) => {
   const [root, child] = await startTree(2)
   t.teardown(() => root!.kill())
   const subscription = (await join(t, { servers: [addressOf(root!)] })).subscribe('a')
@@ -78,7 +78,7 @@ test('raw payloads and activities keep their order over a change of servers', as
   t.deepEqual(heard, texts)
 })
 
-test('bad arguments, and a server that is too old, are clear errors', async (t) => {
+test('a raw publish fails with a clear error if its arguments are invalid or the server is too old', async (t) => {
   const old = await ScriptedServer.start()
   t.teardown(() => old.stop())
   const connection = await join(t, { servers: [old.address] })

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '@jwp/transport'
 import { addressOf, join, noClock, collectTexts, quiet, start, startTree } from './support/real-tree.js'
 
-test.serial('nothing is lost or doubled while servers are killed', async (t) => {
+test.serial("no message is lost or duplicated while a client's servers are killed", async (t) => {
   const servers = await startTree(4)
   const [root, a, b, c] = servers as [RunningServer, RunningServer, RunningServer, RunningServer]
   t.teardown(() => {
@@ -107,32 +107,35 @@ test.serial('a name is registered once, and works at every server', async (t) =>
   })
 })
 
-test.serial('a secret may be fetched for each login; while that fails, the client tries again', async (t) => {
-  const servers = await startTree(2)
-  t.teardown(() => {
-    for (const server of servers) server.kill()
-  })
-  const account = { username: 'aaron', secret: 'correct horse' }
-  await register({ servers: servers.map(addressOf), ...account })
-  let asked = 0
-  const why: string[] = []
-  const joining = connect({
-    servers: servers.map(addressOf),
-    username: 'aaron',
-    secret: () => {
-      if (++asked === 1) throw new Error('the vault is closed')
-      return Promise.resolve(account.secret)
-    },
-  })
-  const connection = await joining
-  connection.on('disconnected', (_server, info) => why.push(info))
-  t.is(asked, 2)
-  const { port } = connection.server!
-  servers.find((server) => server.port === port)!.kill()
-  await connection.send({ text: 'from another server' })
-  t.is(asked, 3)
-  await connection.close()
-})
+test.serial(
+  'a password function is called for each login, and the client retries while it fails',
+  async (t) => {
+    const servers = await startTree(2)
+    t.teardown(() => {
+      for (const server of servers) server.kill()
+    })
+    const account = { username: 'aaron', secret: 'correct horse' }
+    await register({ servers: servers.map(addressOf), ...account })
+    let asked = 0
+    const why: string[] = []
+    const joining = connect({
+      servers: servers.map(addressOf),
+      username: 'aaron',
+      secret: () => {
+        if (++asked === 1) throw new Error('the vault is closed')
+        return Promise.resolve(account.secret)
+      },
+    })
+    const connection = await joining
+    connection.on('disconnected', (_server, info) => why.push(info))
+    t.is(asked, 2)
+    const { port } = connection.server!
+    servers.find((server) => server.port === port)!.kill()
+    await connection.send({ text: 'from another server' })
+    t.is(asked, 3)
+    await connection.close()
+  },
+)
 
 test.serial('sends are acknowledged at every ack level', async (t) => {
   const servers = await startTree(3)
@@ -184,7 +187,7 @@ test.serial('a reader that is slow gets everything, though it publishes within i
 })
 
 test.serial(
-  'a receipt has the log position that subscribers see, even if the server dies before acknowledging',
+  'send resolves with the log position that subscribers see, even if the server dies before acknowledging',
   async (t) => {
     const servers = await startTree(3)
     t.teardown(() => {
@@ -211,7 +214,7 @@ test.serial(
 )
 
 test.serial(
-  'a client with ack level held can send more than a window to a topic that it does not subscribe to',
+  'a client with ack level "held" can send more messages than its in-flight limit to a topic that it does not subscribe to',
   async (t) => {
     const servers = await startTree(2)
     t.teardown(() => {

@@ -28,7 +28,7 @@ function benchWith(count: number): CoreBench {
   return bench
 }
 
-test('a refused message fails once, its number is withdrawn, and the others settle', (t) => {
+test('a refused message fails once, the client withdraws its message id, and the other messages are acknowledged', (t) => {
   const bench = benchWith(3)
   bench.take()
   bench.say(refusal(2))
@@ -49,7 +49,7 @@ test('a refused message fails once, its number is withdrawn, and the others sett
   t.false(after.some(({ type }) => type === 'failed'))
 })
 
-test('the next server gets WITHDRAW instead of the refused message, and a server without that feature is skipped', (t) => {
+test("after a failover, the client withdraws a refused message's id instead of resending it, and skips servers that cannot do that", (t) => {
   const bench = benchWith(3)
   bench.say(refusal(2))
   bench.take()
@@ -113,7 +113,7 @@ async function forbid(t: ExecutionContext, port: number, filter: string): Promis
   t.is(status, 200)
 }
 
-test('on real servers: `send` says that it surely was not published and why, and the connection goes on', async (t) => {
+test('when a real server refuses a message, send rejects as not published with the reason, and the connection stays open', async (t) => {
   const server = await start(undefined, { operatorToken, retainedBytes: 1_000 })
   t.teardown(() => server.kill())
   await forbid(t, server.port, 'news')

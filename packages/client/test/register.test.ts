@@ -10,7 +10,7 @@ const answering = (command: string, info: string) =>
     connection.writeCommand({ command, info })
   })
 
-test('a name is registered', async (t) => {
+test('register sends the username and password, and resolves when the server accepts them', async (t) => {
   const server = await answering('REGISTER_SUCCESS', 'register success for aaron')
   t.teardown(() => server.stop())
   await register({ servers: [server.address], ...aaron })

@@ -12,26 +12,29 @@ const cases: readonly [name: string, options: Partial<ConnectOptions>, sends: bo
 ]
 
 for (const [name, options, sends] of cases)
-  test.serial(`every request is answered ${name}`, async (t) => {
-    const { run, publish, publisher } = await deviceWith(t, ['jobs'])
-    const requests = publisher.subscribe('echo')
-    await requests.ready
-    void (async () => {
-      for await (const request of requests)
-        publisher.respond(request, request.activity).catch(() => undefined)
-    })()
-    await publish('jobs', range(0, 300))
-    const connection = await run({ maxBuffered: 32, ...options })
-    let reconnects = 0
-    connection.on('connected', () => reconnects++)
-    const replies: unknown[] = []
-    for await (const { activity } of connection.subscribe('jobs', { durable: true })) {
-      const [reply] = await Promise.all([
-        connection.request('echo', { k: activity['k'] }),
-        sends && connection.send({}, { topic: 'progress' }),
-      ])
-      if (replies.push(reply.activity['k']) === 300) break
-    }
-    t.deepEqual(replies, range(0, 300))
-    if (options.maxBufferedBytes === undefined) t.is(reconnects, 0)
-  })
+  test.serial(
+    `a loop over a large backlog gets a reply to each request that it makes: ${name}`,
+    async (t) => {
+      const { run, publish, publisher } = await deviceWith(t, ['jobs'])
+      const requests = publisher.subscribe('echo')
+      await requests.ready
+      void (async () => {
+        for await (const request of requests)
+          publisher.respond(request, request.activity).catch(() => undefined)
+      })()
+      await publish('jobs', range(0, 300))
+      const connection = await run({ maxBuffered: 32, ...options })
+      let reconnects = 0
+      connection.on('connected', () => reconnects++)
+      const replies: unknown[] = []
+      for await (const { activity } of connection.subscribe('jobs', { durable: true })) {
+        const [reply] = await Promise.all([
+          connection.request('echo', { k: activity['k'] }),
+          sends && connection.send({}, { topic: 'progress' }),
+        ])
+        if (replies.push(reply.activity['k']) === 300) break
+      }
+      t.deepEqual(replies, range(0, 300))
+      if (options.maxBufferedBytes === undefined) t.is(reconnects, 0)
+    },
+  )

@@ -28,7 +28,7 @@ function watching(topics: string[]): CoreBench {
   return bench
 }
 
-test('a removal notice is delivered once, and not for a value that is newer', (t) => {
+test('the removal of a retained message is reported once, and not if the client has a newer one', (t) => {
   const bench = watching(['a', 'b'])
   for (const topic of ['a', 'a', 'b', 'c'])
     bench.say({ command: 'RETAINED_REMOVED', topic, timestamp: 2 * 4096, cause: 'expired' })
@@ -55,7 +55,7 @@ test('a retained message that was truncated in a partition merge is not reported
   t.deepEqual(removals(bench), ['b purged'])
 })
 
-test('a truncated value that no merge restores within a minute is removed, and fetched again after a late merge', (t) => {
+test('a retained message lost in a log truncation is reported as removed after a minute, and fetched again if it is restored later', (t) => {
   const bench = watching(['a', 'b'])
   failOver(bench, at(2))
   bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['b'] })
@@ -70,7 +70,7 @@ test('a truncated value that no merge restores within a minute is removed, and f
   t.true(lines(bench).some(({ command }) => command === 'SUBSCRIBE'))
 })
 
-test('many watched values are checked in batches, and a refused batch is retried', (t) => {
+test('the client checks in batches whether many retained messages still exist, and retries a refused batch', (t) => {
   const bench = watching(Array.from({ length: 1_200 }, (_, k) => `t${k}`))
   bench.say({ command: 'RETAINED_STALE', cause: 'purged' })
   bench.say({ command: 'HISTORY_FAILED', id: checkOf(bench).id, code: 'no-room' })

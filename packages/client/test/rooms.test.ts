@@ -29,7 +29,7 @@ function record<State>(room: Room<State>): string[] {
   return events
 }
 
-test('members join, change their state and leave, and a watcher is no member', async (t) => {
+test('room members join, change their state and leave, and a client that only watches is not a member', async (t) => {
   const { servers } = await one(t)
   await register({ servers, ...ann })
   const [watcher, first, second, guest] = await Promise.all([
@@ -68,7 +68,7 @@ test('members join, change their state and leave, and a watcher is no member', a
   ])
 })
 
-test('rapid changes of a state coalesce, and the last one stays', async (t) => {
+test("rapid changes of a room member's state are coalesced, and the last one wins", async (t) => {
   const { servers } = await one(t)
   const room = (await join(t, { servers })).presence<number>('room')
   await room.ready
@@ -77,7 +77,7 @@ test('rapid changes of a state coalesce, and the last one stays', async (t) => {
   t.deepEqual(events, ['join 0', 'update 999'])
 })
 
-test('a failover shows no leave, no join and no update', async (t) => {
+test('a failover causes no leave, join or update event in a room', async (t) => {
   const tree = await startTree(3)
   for (const server of tree) t.teardown(() => server.kill())
   const connections = await Promise.all(tree.map((server) => join(t, { servers: addressOf(server) })))
@@ -135,7 +135,7 @@ test('watching needs permission to subscribe to the room, and joining to publish
   t.regex(await rule.text(), /the rules for a room's topic apply to its members/)
 })
 
-test('a state that exceeds the quota is refused, and the former one stays', async (t) => {
+test("a room member's state that exceeds the quota is refused, and its previous state is kept", async (t) => {
   const { servers } = await one(t, { retainedBytes: 8_192 })
   const room = (await join(t, { servers })).presence<string>('room')
   await t.throwsAsync(room.set('x'.repeat(10_000)), { instanceOf: Refused, code: 'no-room' })
@@ -210,7 +210,7 @@ test('invalid rooms and states are refused before anything is sent', async (t) =
   await t.throwsAsync(connection.presence('late').ready, { instanceOf: NotConnected })
 })
 
-test('rooms and filters share the limit of a connection', async (t) => {
+test('rooms and topic filters count towards the same per-connection limit', async (t) => {
   const { servers } = await one(t)
   const connection = await join(t, { servers })
   const rooms = Array.from({ length: 1_024 }, (_, k) => connection.presence(`room/${k}`))

@@ -40,7 +40,7 @@ test('after a handler throws, the next handler or loop on the same connection st
 })
 
 for (const count of [3, 200])
-  test(`another subscription continues, and confirms none of ${count} orders after a failure`, async (t) => {
+  test(`after a handler throws on one of ${count} messages, another subscription continues without confirming the failed message`, async (t) => {
     const { run, publish } = await deviceWith(t, ['orders', 'news'])
     const connection = await run({ maxBuffered: 8 })
     const [orders, news] = [connection.subscribe('orders', durable), connection.subscribe('news', durable)]
@@ -81,7 +81,7 @@ for (const options of [{ now: true }, { withinMs: 20 }])
     t.is(await firstOrderOf(await run()), 1)
   })
 
-test('a failure ends a subscription that is not durable, so its buffer cannot block the connection', async (t) => {
+test("a handler's exception ends a non-durable subscription, so that its buffer cannot block the connection", async (t) => {
   const { run, publish } = await deviceWith(t, [])
   const connection = await run({ maxBuffered: 8 })
   const [orders, news] = [connection.subscribe('orders'), connection.subscribe('news')]

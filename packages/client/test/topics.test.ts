@@ -59,7 +59,7 @@ test('the core reports when the server has confirmed a filter', (t) => {
   t.deepEqual(held(), ['a', 'b'])
 })
 
-test("AT advances the client's log position, and an older AT does not move it back", (t) => {
+test("a position notice (AT) advances the client's log position, and an older one does not move it back", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say(broadcastLine({ index: 4, n: 1 }))

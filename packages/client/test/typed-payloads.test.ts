@@ -30,7 +30,7 @@ export async function rejectedByTheCompiler(connection: Connection): Promise<unk
   return [square, activity.square as unknown]
 }
 
-test('payloads have the types that a program names', async (t) => {
+test('message payloads have the TypeScript types that the caller specifies', async (t) => {
   const server = await start()
   t.teardown(() => server.kill())
   const connection = await join(t, { servers: addressOf(server) })

@@ -120,7 +120,7 @@ for (const when of ['before', 'after'])
 
 const confirming = { features: ['ack', 'resume', 'logout'] }
 
-test('a close ends with LOGOUT_SUCCESS, and is repeated at the next server without it', (t) => {
+test('close waits for the server to confirm the logout, and otherwise logs out again at the next server', (t) => {
   const bench = afterOneMessage(confirming)
   bench.give({ type: 'close', gracefully: true })
   bench.give({ type: 'disconnected' })

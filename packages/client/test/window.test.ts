@@ -50,7 +50,7 @@ test('a connection that starts with a full queue drops its messages, and reconne
   t.true(bench.take().some(({ type }) => type === 'disconnect'))
 })
 
-test('with a server that does not support windows, the client pauses the socket and sends no RECEIVED', (t) => {
+test('with a server that lacks window-based flow control, the client pauses the socket and returns no credit', (t) => {
   const bench = new CoreBench({ window: 2 })
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })

@@ -38,7 +38,7 @@ test('no timestamp above the persisted ceiling is issued', (t) => {
   t.deepEqual(answers(served), [{ type: 'GRANT', nonce: 1, start: timestampAtUnixMs(someday), count: 5 }])
 })
 
-test("a grant is above the request's atLeast and above all earlier grants", (t) => {
+test("granted timestamps are above the request's lower bound (atLeast) and above all earlier ones", (t) => {
   const core = new ClockCore({ ...defaultClockCoreOptions, ceiling: 0 })
   const ahead = timestampAtUnixMs(someday + 60_000)
   t.deepEqual(ask(core, time(1, 3, ahead), someday), [
@@ -85,7 +85,7 @@ test('an invalid request is refused with a reason, and nothing is granted', (t) 
   t.is(core.state.served, 0)
 })
 
-test('a stalled disk gets one write, and the queue of waiting requests is bounded', (t) => {
+test('while its disk is stalled, the clock starts only one write, and bounds the queue of waiting requests', (t) => {
   const core = new ClockCore({ ceiling: 0, ceilingStepMs: 1_000, maxWaiting: 3 })
   const persists: ClockEffect[] = []
   const refused: ClockMessage[] = []
@@ -124,7 +124,7 @@ test('the clock persists a higher timestamp ceiling before it reaches the curren
   t.true(persists < 30, `the disk is written per step, not per request: ${persists} times`)
 })
 
-test('through restarts, jumps of the wall clock and slow disks every timestamp is new and above all before', (t) => {
+test('timestamps are unique and increasing despite restarts, wall-clock jumps and slow disks', (t) => {
   const step = fc.oneof(
     {
       weight: 8,
@@ -179,7 +179,7 @@ test('through restarts, jumps of the wall clock and slow disks every timestamp i
   )
 })
 
-test('timestamps fit into a number for decades', (t) => {
+test('timestamps remain safe JavaScript integers for decades', (t) => {
   t.true(Number.isSafeInteger(timestampAtUnixMs(Date.UTC(2089, 0, 1))))
   t.is(timestampAtUnixMs(someday + 1) - timestampAtUnixMs(someday), ticksPerMs)
 })

@@ -106,7 +106,7 @@ test('an endpoint from a different etcd cluster is rejected', async (t) => {
   })
 })
 
-test('a refused write returns the current record, and a successful one its revision', async (t) => {
+test('a refused etcd write returns the current lease record, and a successful one returns its revision', async (t) => {
   const refused = { header, responses: [{ response_range: JSON.parse(kvs(record)) as unknown }] }
   const refusing = at([await serve(t, saying(JSON.stringify(refused)))])
   t.deepEqual(await refusing.write(3, record), { instead: { revision: 7, record } })

@@ -88,7 +88,7 @@ test('a leader that was paused for longer than its lease grants nothing when it 
   t.deepEqual(clocks.violations, [])
 })
 
-test('without the store, the leader serves until its lease expires and reports that, and service resumes with the store', (t) => {
+test('while the lease store is down, the leader serves until its lease expires and reports that; service resumes when the store returns', (t) => {
   const { clocks, leader } = settled()
   const all = [...clocks.members.keys()]
   clocks.run(leaseMs / 2, { cut: all })

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 
 const parseError = 'JSON parse error while parsing message'
 
-test('any JSON is read', (t) => {
+test('parseUtf8Line parses any valid JSON value', (t) => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = JSON.stringify(value)

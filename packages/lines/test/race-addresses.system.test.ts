@@ -61,7 +61,7 @@ test('an address that refuses the connection is skipped immediately', async (t) 
   socket.destroy()
 })
 
-test('a first address that takes longer than the head start is not given up', async (t) => {
+test('a slow connection attempt to the first address continues after the attempt to the next has started', async (t) => {
   const port = await getPort({ port: portNumbers(20_000, 30_000) })
   const first = await unanswered(t, '127.0.0.2', port)
   await unanswered(t, '127.0.0.3', port)

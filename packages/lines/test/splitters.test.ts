@@ -36,7 +36,7 @@ test('LineSplitter handles any line terminators and any chunking', (t) => {
   )
 })
 
-test('lines: the limit is exact, and a longer line is refused before its end is seen', (t) => {
+test('LineSplitter accepts a line of exactly the limit, and refuses a longer one before its end arrives', (t) => {
   for (const lengths of [[1], [3], [1_000]]) {
     const fits = new LineSplitter(10)
     t.deepEqual(linesOf(fits, Buffer.from('0123456789\nabc\n'), lengths), ['0123456789', 'abc'])

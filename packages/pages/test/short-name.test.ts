@@ -1,7 +1,7 @@
 import test from 'ava'
 import { labelOf } from '#dist/live/short-name.js'
 
-test('a label shows the part of a name that differs', (t) => {
+test("a server's label shows only the part of its name that differs from the other names", (t) => {
   for (const [names, labels] of [
     ['127.0.0.1:3781 127.0.0.1:3782', '3781 3782'],
     ['10.0.0.5:3781 10.0.0.17:3781', '5 17'],

@@ -49,13 +49,13 @@ const steady = (n: number): PendingEntry => ({
   body: Uint8Array.from(Buffer.from(`{"n":${n}}`)),
 })
 
-test('consecutive entries of one publisher share one run header', (t) => {
+test('consecutive entries of one publisher share one header in a packed block', (t) => {
   const packed = (count: number): number =>
     blockOf(packPending(Array.from({ length: count }, (_, i) => EntryRun.of(steady(i + 10))))).length
   t.is(packed(51) - packed(50), 4 + steady(60).body.length, 'a length and a body')
 })
 
-test('bodies are views into the block', (t) => {
+test("unpacked entry bodies share the block's buffer instead of being copied", (t) => {
   const block = blockOf(packPending(pendingRuns([steady(1), steady(2)])))
   for (const { body } of pendingIn(unpackPending(block))) t.is(body.buffer, block.buffer)
 })
@@ -242,7 +242,7 @@ test('the entry limit of a block is exact', (t) => {
   t.throws(() => unpackPending(block, 2), { instanceOf: MalformedBytes, message: /too many/ })
 })
 
-test('a block of pending entries must not contain a marker', (t) => {
+test('a block of entries that are not yet logged is rejected if it contains a start-of-term marker', (t) => {
   const marker = EntryRun.of({ publisher: noPublisher, n: 0, kind: 'marker', body: new Uint8Array(0) })
   const block = blockOf(packPending([marker]))
   t.throws(() => unpackPending(block), { instanceOf: MalformedBytes, message: /marker/ })
@@ -256,7 +256,7 @@ test('very long bodies survive packing', (t) => {
   t.true(Buffer.from(unpacked!.bodies).equals(run.bodies))
 })
 
-test('consecutive runs are packed as one, however they were split', (t) => {
+test('consecutive entries are packed as one group (run), however the input was split', (t) => {
   const cutRuns = fc.array(logRun, { maxLength: 10 }).chain((runs) =>
     fc.tuple(
       fc.constant(runs),
@@ -278,7 +278,7 @@ test('consecutive runs are packed as one, however they were split', (t) => {
   )
 })
 
-test('a run ends when the publisher, kind or epoch changes, or the numbers or timestamps jump', (t) => {
+test('packing starts a new group of entries (run) when the publisher, kind or epoch changes, or sequence numbers or timestamps jump', (t) => {
   const first = { ...steady(1), epoch: asEpoch('1.a#1'), timestamp: 5 }
   const next = { ...steady(2), epoch: asEpoch('1.a#1'), timestamp: 6 }
   const runsOf = (entry: LogEntry): number =>

@@ -22,7 +22,7 @@ const publisher = asPublisherId('p')
 const bytes = (...lengths: number[]): Uint8Array[] =>
   lengths.map((length, k) => new Uint8Array(length).fill(k + 1))
 
-test('a run of one entry uses its body without copying', (t) => {
+test("an EntryRun with a single entry uses that entry's body without copying it", (t) => {
   const body = new Uint8Array(3)
   const run = EntryRun.of({ publisher, n: 7, kind: 'activity', body })
   t.is(run.bytes, body)
@@ -31,7 +31,7 @@ test('a run of one entry uses its body without copying', (t) => {
   t.is(EntryRun.ofBodies(publisher, 'activity', 7, [body]).bytes, body)
 })
 
-test('a run stores any bodies back to back, with consecutive numbers', (t) => {
+test('an EntryRun stores entry bodies back to back, with consecutive sequence numbers', (t) => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 20 }), { minLength: 1, maxLength: 20 })
   fc.assert(
     fc.property(bodies, fc.integer({ min: 1, max: 1_000 }), (bodies, firstN) => {
@@ -58,7 +58,7 @@ const cut = logRun.chain((run) =>
     .map(([a, b]): [LogRun, number, number] => [run, Math.min(a, b), Math.max(a, b) + 1]),
 )
 
-test('a slice, and a slice of a slice, has the entries of its range without copying', (t) => {
+test('a slice of an EntryRun, and a slice of that slice, has the entries of its range without copying', (t) => {
   fc.assert(
     fc.property(cut, fc.nat(3), ([run, from, to], more) => {
       const entries = entriesIn([run])
@@ -81,7 +81,7 @@ test('a slice, and a slice of a slice, has the entries of its range without copy
   )
 })
 
-test('slicing a whole run returns the same object', (t) => {
+test('slicing the full range of an EntryRun returns the same object', (t) => {
   const run = EntryRun.ofBodies(publisher, 'activity', 1, bytes(1, 2))
   t.is(run.slice(0), run)
   t.is(run.slice(0, 2), run)
@@ -116,7 +116,7 @@ test('endWithin agrees with summing the body sizes', (t) => {
   )
 })
 
-test('entries keep their content when they are ordered and when they are truncated', (t) => {
+test('entries keep their content when they are given a log position, and when a truncation takes it away', (t) => {
   fc.assert(
     fc.property(pendingRun, (run) => {
       const ordered = LogRun.ordered(run, asEpoch('3.a'), 9)
@@ -136,7 +136,7 @@ test('entries keep their content when they are ordered and when they are truncat
   )
 })
 
-test('entries are grouped into maximal runs, and can be read back', (t) => {
+test('entries are grouped into as few EntryRuns as possible, and can be read back', (t) => {
   fc.assert(
     fc.property(fc.array(logEntry), fc.array(pendingEntry), (logged, waiting) => {
       const runs = logRuns(logged)
@@ -163,7 +163,7 @@ test('entries are grouped into maximal runs, and can be read back', (t) => {
   )
 })
 
-test('consecutive entries form one run, and any discontinuity starts another', (t) => {
+test('consecutive entries share one EntryRun, and any discontinuity starts another', (t) => {
   const entry = (n: number, over: Partial<LogEntry> = {}): LogEntry => ({
     ...{ publisher, n, kind: 'activity', body: Uint8Array.of(n), epoch: asEpoch('1.a'), timestamp: 10 + n },
     ...over,

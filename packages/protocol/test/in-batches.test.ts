@@ -33,7 +33,7 @@ test('a batch ends with the entry that reaches the byte limit', (t) => {
   t.deepEqual([...inBatches([], { maxEntries: 100, maxBytes: 100 })], [])
 })
 
-test('a run that fits into a batch is not sliced', (t) => {
+test('inBatches does not split a group of entries (run) that fits into one batch', (t) => {
   const runs = [EntryRun.of(entry(1, 10)), EntryRun.of(entry(7, 10))]
   const [batch] = inBatches(runs, { maxEntries: 3, maxBytes: 100 })
   for (const [k, run] of batch!.entries()) t.is(run, runs[k]!)
@@ -54,7 +54,7 @@ function plainBatches(entries: readonly PendingEntry[], maxEntries: number, maxB
   return count === 0 ? counts : [...counts, count]
 }
 
-test('all entries come in their order, each batch as large as the limits let it be', (t) => {
+test('inBatches yields all entries in order, in batches that are as large as the limits allow', (t) => {
   fc.assert(
     fc.property(
       fc.array(pendingRun, { maxLength: 20 }),

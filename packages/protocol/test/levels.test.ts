@@ -21,7 +21,7 @@ test('every entry kind has a feature level that this release supports', (t) => {
   for (const kind of entryKinds) t.true(levelOfKind[kind] >= 1 && levelOfKind[kind] <= newestLevel, kind)
 })
 
-test('a batch needs the highest level of its entries, and a level entry needs the level that it sets', (t) => {
+test('reading a batch requires the highest feature level of its entries, and an entry that raises the feature level requires the new one', (t) => {
   t.is(levelNeededBy([], platform), 1)
   t.is(levelNeededBy([run('activity', 'x'), run('register', '{}')], platform), 1)
   t.is(levelNeededBy([run('activity', 'x'), run('level', '{"level":2}')], platform), 2)
@@ -31,7 +31,7 @@ test('a batch needs the highest level of its entries, and a level entry needs th
     t.is(levelNeededBy([run('level', body)], platform), 2)
 })
 
-test("a tree's feature level is that of its oldest servers, which it names", (t) => {
+test('a tree supports only the feature level of its oldest servers, and lists those servers', (t) => {
   const old = levelsOf('b', undefined)
   t.deepEqual(old, { log: 1, speaks: 1, by: ['b'] })
   const now = levelsOf('a', { log: 1, speaks: newestLevel })

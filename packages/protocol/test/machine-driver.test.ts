@@ -62,7 +62,7 @@ function alarmOf(manner: AlarmManner) {
   return { clock, state, alarm, want }
 }
 
-test('lazy: a deadline that keeps moving later reuses its timer, and is due only at its final time', (t) => {
+test('a lazy alarm reuses its timer while the deadline keeps moving later, and fires only at the final deadline', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   for (let deadlineMs = 1_010; deadlineMs < 1_100; deadlineMs++) want(deadlineMs)
   t.is(clock.set, 1)
@@ -73,7 +73,7 @@ test('lazy: a deadline that keeps moving later reuses its timer, and is due only
   t.deepEqual(state.dueAtMs, [1_099])
 })
 
-test('lazy: a timer that would fire too early is reset once half its wait has passed', (t) => {
+test('a lazy alarm resets a timer that would fire too early, once half its wait has passed', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(1_200)
   clock.goTo(1_090)
@@ -86,7 +86,7 @@ test('lazy: a timer that would fire too early is reset once half its wait has pa
   t.deepEqual(state.dueAtMs, [1_310])
 })
 
-test('lazy: an earlier deadline replaces the timer', (t) => {
+test('a lazy alarm replaces its timer when the deadline moves earlier', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(1_100)
   want(1_050)
@@ -95,7 +95,7 @@ test('lazy: an earlier deadline replaces the timer', (t) => {
   t.deepEqual(state.dueAtMs, [1_050])
 })
 
-test('lazy: a timer that fires before the deadline is set again', (t) => {
+test('a lazy alarm sets its timer again if it fires before the deadline', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(2_000)
   clock.goTo(1_999, 1)
@@ -106,7 +106,7 @@ test('lazy: a timer that fires before the deadline is set again', (t) => {
 })
 
 for (const manner of ['lazy', 'exact', 'anew'] as const) {
-  test(`${manner}: no timer is set without a deadline, and a stopped alarm does not fire`, (t) => {
+  test(`an alarm in "${manner}" mode sets no timer without a deadline, and does not fire once stopped`, (t) => {
     const { clock, state, alarm, want } = alarmOf(manner)
     want(Infinity)
     want(undefined)
@@ -124,7 +124,7 @@ for (const manner of ['lazy', 'exact', 'anew'] as const) {
   })
 }
 
-test('exact: each deadline gets a timer, rounded up to a millisecond, and overdue ones share one', (t) => {
+test('an alarm in "exact" mode sets a timer for each deadline, rounded up to a millisecond, and overdue deadlines share one', (t) => {
   const { clock, want } = alarmOf('exact')
   want(1_010.2)
   want(1_010.7)
@@ -136,7 +136,7 @@ test('exact: each deadline gets a timer, rounded up to a millisecond, and overdu
   t.deepEqual([clock.set, clock.pending], [3, [1_000]])
 })
 
-test('anew: every update resets the timer, even for the same deadline', (t) => {
+test('an alarm in "anew" mode resets its timer on every update, even for the same deadline', (t) => {
   const { clock, want } = alarmOf('anew')
   want(1_010)
   want(1_010)
@@ -188,7 +188,7 @@ test('an input that arrives while effects are executed is handled after them', (
   t.deepEqual(heard, ['a', 'b'])
 })
 
-test('without turns, the alarm is updated after each input', (t) => {
+test('a driver that does not batch inputs into turns updates its alarm after each input', (t) => {
   const { clock, driver, heard } = drivenBy(() => ({}))
   driver.handle('wake')
   clock.goTo(1_009)
@@ -198,7 +198,7 @@ test('without turns, the alarm is updated after each input', (t) => {
   t.deepEqual(clock.pending, [])
 })
 
-test('a turn starts with its begins hook, ends once after all pending inputs, and only then sets the alarm', (t) => {
+test('a driver calls the "begins" hook, handles all pending inputs, ends the turn once, and only then sets the alarm', (t) => {
   const soon: (() => void)[] = []
   const log: string[] = []
   const { clock, driver, heard } = drivenBy((self) => ({
@@ -233,7 +233,7 @@ test('a turn starts with its begins hook, ends once after all pending inputs, an
   )
 })
 
-test('with a failed handler, a machine that throws gets no further inputs', (t) => {
+test('if the driver has an error callback, a state machine that throws gets no further inputs', (t) => {
   const failures: string[] = []
   const { clock, driver, heard } = drivenBy(() => ({
     failed: (error, input) => {
@@ -248,7 +248,7 @@ test('with a failed handler, a machine that throws gets no further inputs', (t) 
   t.deepEqual(heard, ['wake', 'did wake', 'throw'])
 })
 
-test('without a failed handler, the error reaches the caller and later inputs are handled', (t) => {
+test('if the driver has no error callback, an exception reaches the caller and later inputs are handled', (t) => {
   const { driver, heard } = drivenBy(() => ({}))
   t.throws(
     () => {

@@ -28,7 +28,7 @@ const metas: fc.Arbitrary<MessageMeta> = fc.record(
   { requiredKeys: [], noNullPrototype: true },
 )
 
-test('a record is one line of JSON that gives back its payload, user and meta', (t) => {
+test('a stored message is one line of JSON, from which its payload, user and metadata can be read back', (t) => {
   fc.assert(
     fc.property(payloads, users, metas, (payload, user, meta) => {
       const line = buildRecord(payload, meta, endingFor(user, text), text)!
@@ -45,7 +45,7 @@ test('a record is one line of JSON that gives back its payload, user and meta', 
   )
 })
 
-test('records built in pooled memory with cached metadata equal ordinary ones, and later writes do not change them', (t) => {
+test('stored messages built in pooled memory with cached metadata equal ordinary ones, and later writes do not change them', (t) => {
   const [meta, ending] = [Object.freeze({ qos: 1 }), endingFor('ann', text)]
   fc.assert(
     fc.property(fc.array(payloads, { maxLength: 40 }), (all) => {

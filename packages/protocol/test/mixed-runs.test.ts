@@ -65,7 +65,7 @@ const shapeOf = (runs: readonly LogRun[]): unknown[] =>
     ...[publisher, firstN, count, topic, retain, firstTimestamp, columns],
   ])
 
-test('entries with different topics and publishers can be joined into one run, and read back from it and from any slice', (t) => {
+test('entries with different topics and publishers can share one buffer (a mixed run), and be read back from it and from any slice', (t) => {
   fc.assert(
     fc.property(messages, fc.nat(), fc.nat(), (entries, a, b) => {
       const from = a % entries.length
@@ -92,7 +92,7 @@ test('a packed batch of varied topics and publishers yields the same entries in 
   )
 })
 
-test('unpacking entries that are not yet logged never joins different publishers into one run', (t) => {
+test('unpacking entries that are not yet logged never puts different publishers into one EntryRun', (t) => {
   fc.assert(
     fc.property(messages, (entries) => {
       const runs = logRuns(entries)
@@ -103,7 +103,7 @@ test('unpacking entries that are not yet logged never joins different publishers
   )
 })
 
-test('a thousand messages with distinct topics and publishers are unpacked as one run', (t) => {
+test('a thousand messages with distinct topics and publishers are unpacked into a single object (a mixed run)', (t) => {
   const body = new Uint8Array(100)
   const entries = Array.from({ length: 1_000 }, (_, k): LogEntry => {
     const publisher = asPublisherId(`device ${k}`)
@@ -116,7 +116,7 @@ test('a thousand messages with distinct topics and publishers are unpacked as on
   t.deepEqual(entriesIn(runs), entries)
 })
 
-test("a client's messages are grouped into few runs, and a long sequence on one topic gets a run of its own", (t) => {
+test("a client's messages are grouped into few buffers (runs), and a long sequence on one topic gets its own", (t) => {
   const publisher = asPublisherId('p')
   fc.assert(
     fc.property(fc.array(fc.constantFrom(1, 2, 33), { minLength: 1, maxLength: 12 }), (counts) => {

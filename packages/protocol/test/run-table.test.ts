@@ -66,7 +66,7 @@ const step = fc.oneof(
 const byPublisher = (entries: readonly PendingEntry[]): PendingEntry[] =>
   publishers.flatMap((who) => entries.filter(({ publisher }) => publisher === who))
 
-test('after any sequence of add and take, the table matches the reference', (t) => {
+test('after any sequence of add and take, a RunTable matches a reference table of single entries', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const table = new RunTable()
@@ -130,7 +130,7 @@ test('look-ups by entry number match the reference table', (t) => {
   )
 })
 
-test('adding an overlapping run fills only the gaps, and returns them', (t) => {
+test('adding entries that overlap those in a RunTable stores and returns only the missing ones', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 3, 2, 1))
   table.add(runOf(p, 8, 2, 1))
@@ -141,7 +141,7 @@ test('adding an overlapping run fills only the gaps, and returns them', (t) => {
   t.deepEqual(spans(table.add(runOf(p, 12, 2))), ['p13-13'])
 })
 
-test('taking a range of entry numbers removes exactly those entries from each run that it overlaps', (t) => {
+test('RunTable.take removes exactly the entries in a range of sequence numbers, even if they were added separately', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 1, 4))
   table.add(runOf(p, 6, 4))
@@ -153,7 +153,7 @@ test('taking a range of entry numbers removes exactly those entries from each ru
   t.deepEqual([...table.publishers()], [], 'nothing is kept of a publisher without entries')
 })
 
-test('lastFrom follows consecutive numbers across runs, also from the middle of one', (t) => {
+test('RunTable.lastFrom finds the end of consecutive sequence numbers from any entry, across separately added groups', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 1, 3))
   table.add(runOf(p, 4, 3))
@@ -175,7 +175,7 @@ test('a table that was cleared holds nothing', (t) => {
   t.deepEqual(spans(table.add(runOf(p, 2, 1))), ['p2-2'])
 })
 
-test('the table works as a queue for thousands of runs', (t) => {
+test('a RunTable works as a queue through thousands of additions and removals', (t) => {
   const table = new RunTable()
   let taken = 0
   for (let n = 1; n <= 3_000; n++) {

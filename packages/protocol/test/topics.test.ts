@@ -17,7 +17,7 @@ function matches([chosen, ...others]: readonly string[], [level, ...rest]: reado
   return (chosen === '+' || chosen === level) && matches(others, rest)
 }
 
-test('a filter matches as the standard says', (t) => {
+test('a topic filter matches as the MQTT standard specifies', (t) => {
   let matched = 0
   fc.assert(
     fc.property(filterLevels, topicLevels, (filter, topic) => {

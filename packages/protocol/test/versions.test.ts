@@ -69,7 +69,7 @@ test('AUTHENTICATION_FAIL with versions is read as a version mismatch, and other
   })
 })
 
-test('only first messages carry the supported versions, and only their answers the agreed one', (t) => {
+test("only a link's first message lists the supported protocol versions, and only its answer has the agreed one", (t) => {
   t.like(toWire({ type: 'STATUS', secret: 's' }), { versions: serverProtocolVersions })
   t.like(toWire({ type: 'REFUSE', why: 'busy' }, 1), { version: 1 })
   t.deepEqual(toWire({ type: 'LOST' }), { type: 'LOST' })

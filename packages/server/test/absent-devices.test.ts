@@ -93,7 +93,7 @@ test('only the root declares a device absent, and repeats that only if its entry
   t.is(fixture.published().length, 1, 'the next entry can follow at once')
 })
 
-test('one entry lists a bounded number of devices', (t) => {
+test('a log entry that declares devices absent lists at most 1,000 of them', (t) => {
   const fixture = new Fixture({ backlogMs: 10, retentionMs: 10 })
   for (let k = 0; k < 2_500; k++) fixture.devices.now(`${k}\nphone`, at(0))
   fixture.log.lastTimestamp = at(1_000)
@@ -101,7 +101,7 @@ test('one entry lists a bounded number of devices', (t) => {
   t.is(fixture.published()[0]!.devices!.length, 1_000)
 })
 
-test('after a restart, a jump of log time expires no device, and its earlier absence still counts', (t) => {
+test('after a restart, a jump in log timestamps expires no device, and its earlier time offline still counts', (t) => {
   const isKnown = ({ lone }: HistoryCore): boolean =>
     JSON.stringify(lone.core.inspect().presence()).includes('phone')
   const first = new HistoryCore({ backlogMs: 60_000, retentionMs: 1_000 })

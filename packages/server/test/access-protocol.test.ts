@@ -93,7 +93,7 @@ test('a denied publish is refused and not published, with and without message id
   t.deepEqual(await receivedUpTo(reader, 'end'), [])
 })
 
-test('in a closed cluster, plain clients receive the messages that rules allow', async (t) => {
+test('with --access closed, clients without protocol extensions receive the messages that ACL rules allow', async (t) => {
   const server = await serve(t, { operatorToken, access: 'closed' })
   const refused = await new RawClient(t, server).loginAnonymously()
   const answer = await refused.ask({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: {} })

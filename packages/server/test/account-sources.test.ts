@@ -20,7 +20,7 @@ function programOf(t: ExecutionContext, command: string): AccountProgram {
   return program
 }
 
-test('a program that keeps running is reused, and one that exits is restarted', async (t) => {
+test('an account program that keeps running is reused, and one that exits is restarted', async (t) => {
   const lasting = programOf(t, 'while read -r question; do echo "$$ $question"; done')
   const answers = [await lasting.ask('a', withinMs), await lasting.ask('b', withinMs)]
   const [pid] = answers[0]!.split(' ')
@@ -115,7 +115,7 @@ function accountsWith(ask: AccountSource['ask'], cacheMs: number, limitMs = with
   return { logIn, warnings }
 }
 
-test('positive answers are cached for a while, and others are not', async (t) => {
+test("an account source's acceptance of a login is cached for a while, and other answers are not", async (t) => {
   const questions: string[] = []
   const answer = (question: string): Promise<string> => {
     questions.push(question)
@@ -135,7 +135,7 @@ test('positive answers are cached for a while, and others are not', async (t) =>
   t.is(questions.length, 5)
 })
 
-test('a failing source does not deny the user, and is logged once', async (t) => {
+test('an outage of the account source does not count as a denied login, and is logged once', async (t) => {
   let isDown = true
   const ask = (): Promise<string> =>
     isDown ? Promise.reject(new Error('it is on fire')) : Promise.resolve('{"allowed":true}')
@@ -150,7 +150,7 @@ test('a failing source does not deny the user, and is logged once', async (t) =>
   t.regex(warnings[1]!, /has recovered/)
 })
 
-test('an answer for one address does not apply to another', async (t) => {
+test("an account source's cached answer for one client IP address does not apply to another", async (t) => {
   const { logIn } = accountsWith(
     (asked) => Promise.resolve(`{"allowed":${asked.includes('192.0.2.1')}}`),
     60_000,
@@ -164,14 +164,14 @@ test('an accepted token counts only if the answer names its user', async (t) => 
   t.like(await logIn(undefined, { token: 'x' }), { type: 'job-failed' })
 })
 
-test('an acceptance that follows a line of stray output admits no other user', async (t) => {
+test('stray output from an account program cannot make its acceptance of one login apply to the next', async (t) => {
   const program = programOf(t, `read -r q; echo looking; read -r q; echo '{"allowed":true}'`)
   const { logIn } = accountsWith(program.ask.bind(program), 0)
   t.like(await logIn('horse'), { type: 'job-failed' })
   t.like(await logIn('wrong'), { type: 'job-failed' })
 })
 
-test('requests that have waited too long are not sent', async (t) => {
+test('login checks that have been queued for too long are not sent to the account source', async (t) => {
   let asked = 0
   const slow = (): Promise<string> => {
     asked++

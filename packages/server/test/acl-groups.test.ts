@@ -19,7 +19,7 @@ function closed(): AclCore {
   return acl
 }
 
-test('a reader of one room can neither create nor join the group of all rooms, nor set its options', (t) => {
+test('a user who may read only part of a filter cannot create, join or configure a consumer group on that filter', (t) => {
   const acl = closed()
   acl.rule('allow', 'subscribe', 'room/x/#', 'user:eve')
   const [backend, eve] = [acl.connect('backend'), acl.connect('eve')]
@@ -50,7 +50,7 @@ test('joining a group is refused if a deny rule overlaps its filter, and allowed
 })
 
 for (const cause of ['an ACL change', 'a renewal'])
-  test(`a member that loses a part of the filter by ${cause} leaves, and the others get its jobs`, (t) => {
+  test(`a group member that loses permission for part of the filter through ${cause} is removed, and the others get its jobs`, (t) => {
     const acl = closed()
     const [backend, eve] = [acl.connect('backend'), acl.connect('eve', {}, reading('room/#'))]
     join(eve, 'room/#')
@@ -84,7 +84,7 @@ for (const access of ['open', 'closed'] as const)
     t.like(backend(), [{ code: 'forbidden' }])
   })
 
-test('members get jobs and dead letters through placeholders, and need all original topics', (t) => {
+test("ACL placeholders apply to a group's jobs and dead letters, and consuming dead letters needs permission for all original topics", (t) => {
   const acl = closed()
   acl.rule('allow', 'subscribe', 'room/{client}/#', 'users')
   acl.rule('allow', 'subscribe', '$dead/#', 'users')

@@ -54,7 +54,7 @@ const willOf = (topic: string, willDelayInterval = 0): IClientOptions => ({
   will: { topic, payload: Buffer.from('gone'), retain: true, properties: { willDelayInterval } },
 })
 
-test('{client} is the client id, for messages and wills', async (t) => {
+test('the ACL placeholder {client} stands for the MQTT client id, for both messages and wills', async (t) => {
   const server = await serve(t, { operatorToken, access: 'closed' })
   await rule(server, 'allow publish dev/{client}/#')
   const { mqtt } = await device(t, server, { clientId: 'lamp', ...willOf('dev/lamp/state') })
@@ -82,7 +82,7 @@ for (const delay of [0, 1])
     t.deepEqual(await watcher.upTo('last'), ['last'])
   })
 
-test('a shared subscription needs its whole filter, also in a resumed session, which gets its jobs once allowed', async (t) => {
+test('a shared subscription needs permission for its whole filter, also in a resumed session, which gets its messages once allowed', async (t) => {
   const server = await serve(t, { operatorToken })
   const first = await device(t, server, persistent)
   await first.mqtt.subscribeAsync(['$share/mailer/room/#', 'end'], { qos: 1 })

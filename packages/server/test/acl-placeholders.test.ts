@@ -55,7 +55,7 @@ test('the answer to a subscription does not reveal that a denied topic has a ret
     )
 })
 
-test('in a fleet with one wide subscription, every kind of rule reaches its readers', (t) => {
+test('when many clients subscribe to the same wildcard filter, each kind of ACL rule selects the right recipients', (t) => {
   const acl = new AclCore('closed')
   acl.rule('allow', 'publish', '#', 'users')
   acl.rule('allow', 'subscribe', 'dev/{user}/#', 'users')
@@ -191,7 +191,7 @@ test('a stored rule with a literal {user} keeps its meaning, and can be listed a
   t.false(publish(ann, 'dev/{user}'))
 })
 
-test('in a cluster that had level 3 software, only rules that it would misread wait for level 4', (t) => {
+test('in a cluster upgraded from feature level 3, only ACL rules that the older servers would misread require feature level 4', (t) => {
   const acl = new AclCore('closed', { ...nothingStored, oldestLevel: 3 })
   const newRules = (): unknown[] => [
     acl.rule('allow', 'publish', 'a/{user}'),

@@ -12,7 +12,7 @@ function presenceAfterLogin(acl: AclCore, say: Send, username: string): unknown[
   return say().map((line) => line['username'])
 }
 
-test('a closed cluster sends no presence until a rule allows it', (t) => {
+test('with --access closed, clients get no presence events until an ACL rule allows them', (t) => {
   const acl = new AclCore('closed')
   acl.rule('allow', 'subscribe', '#')
   acl.rule('allow', 'subscribe', '$session/#')

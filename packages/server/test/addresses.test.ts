@@ -95,7 +95,7 @@ test('a remote root that outranks this one and requests a merge as localhost is 
   )
 })
 
-test('a child is told under which address it is known', (t) => {
+test('a parent tells a joining child the address at which it sees that child', (t) => {
   const server = root()
   accept(server, accepted, '10.0.0.2', authenticate(at('b', 'localhost', 5)))
   const success = sentOn(server, accepted).find(({ type }) => type === 'AUTHENTICATION_SUCCESS')

@@ -20,11 +20,11 @@ async function acceptedInOneTurn(waiting: number, msEach: number): Promise<numbe
   return connections
 }
 
-test('connections that wait at the port share a turn', async (t) => {
+test('connections that are waiting to be accepted are handled as one batch of input (turn)', async (t) => {
   t.is(await acceptedInOneTurn(0, 0), 0)
   t.is(await acceptedInOneTurn(50, 0.1), 50)
 })
 
-test('connections that never stop coming delay a turn only briefly', async (t) => {
+test('an endless stream of new connections only briefly delays the end of a batch of input (turn)', async (t) => {
   t.true((await acceptedInOneTurn(Infinity, 1)) <= 12)
 })

@@ -137,7 +137,7 @@ test('an earlier process of this server in the path does not count as a cycle', 
   t.is(fixture.role.now.name, 'child')
 })
 
-test('an acceptance on a closed link is ignored', (t) => {
+test("a parent's acceptance of a join is ignored if its link has closed", (t) => {
   const fixture = new Fixture()
   const link = fixture.openLink('parent', 'inquiry')
   fixture.links.close(link)

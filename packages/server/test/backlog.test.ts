@@ -41,7 +41,7 @@ test('an entry is in the backlog if it was published while the user was connecte
   )
 })
 
-test('the policy "all" delivers everything after the cursor, and "none" only new entries', (t) => {
+test('the offline policy "all" delivers every entry after the user\'s cursor, and "none" only new entries', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(2 * length), (all, from) => {
       const row = { windows: all }

@@ -47,7 +47,7 @@ test("a backup's contents can be inspected, and a server of any name can start f
   await store.close()
 })
 
-test('a backup has a format for each feature level from 4 on, also without history', async (t) => {
+test('each feature level from 4 on has its own backup format version, even for a backup without history', async (t) => {
   const formatAt = (log: number): number =>
     aboutBackupOf({ ...makeCore().status(), levels: { log, speaks: 6 } }, { retainedTopics: 0 }, 0).protocol
   t.deepEqual([1, 3, 4, 5, 6].map(formatAt), [3, 3, 5, 6, 7])

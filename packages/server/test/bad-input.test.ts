@@ -50,7 +50,7 @@ const badLines: readonly (readonly [string, string | Buffer, RegExp])[] = [
     /resume/,
   ],
   [
-    'a decreasing lineage',
+    'a resume position whose log indexes decrease',
     `{"command":"LOGIN","username":"anonymous","resume":{"session":"${'0'.repeat(32)}","publisher":"p","lineage":[["1.a",5],["2.b",4]]}}\n`,
     /lineage/,
   ],

@@ -41,7 +41,7 @@ class Fixture extends ComponentFixture {
   }
 }
 
-test('a receipt that no client waits for is sent once, with the next LOG after the batch is on disk', (t) => {
+test("if no client is waiting, a parent acknowledges a child's stored batch once, in its next log replication message", (t) => {
   const fixture = new Fixture()
   fixture.receive(1)
   t.deepEqual(fixture.flush(), [])
@@ -53,7 +53,7 @@ test('a receipt that no client waits for is sent once, with the next LOG after t
   t.is(fixture.receipts.nextDeadlineMs(), undefined)
 })
 
-test('without a following LOG, a receipt is sent by itself', (t) => {
+test("a parent acknowledges a child's batch in a separate message if no log replication message follows in time", (t) => {
   const fixture = new Fixture()
   fixture.receive(1)
   fixture.flush()
@@ -71,7 +71,7 @@ test('without a following LOG, a receipt is sent by itself', (t) => {
   t.is(fixture.receipts.take(fixture.child), undefined)
 })
 
-test('a receipt that is due waits until the batch is on disk', (t) => {
+test("a parent does not acknowledge a child's batch before it is on disk, even after the deadline", (t) => {
   const fixture = new Fixture()
   fixture.receive(1)
   fixture.flush()
@@ -82,7 +82,7 @@ test('a receipt that is due waits until the batch is on disk', (t) => {
   t.deepEqual(fixture.flush(), [1])
 })
 
-test('a receipt that a client waits for is sent once the batch is on disk, with the earlier ones', (t) => {
+test("if a client is waiting, a parent acknowledges a child's batch and all earlier ones as soon as they are on disk", (t) => {
   const fixture = new Fixture()
   fixture.receive(1)
   fixture.receive(2, { confirm: true })
@@ -95,7 +95,7 @@ test('a receipt that a client waits for is sent once the batch is on disk, with 
   t.deepEqual(fixture.flush(), [], 'the confirm flag applies only once')
 })
 
-test('a disconnected child gets no receipt', (t) => {
+test('a parent does not acknowledge the batches of a child that has disconnected', (t) => {
   const fixture = new Fixture()
   const { child } = fixture
   fixture.receive(1, { confirm: true })

@@ -26,7 +26,7 @@ function withLength(text: string | Buffer): Buffer {
 }
 
 for (const writeUtf of [false, true]) {
-  test(`${writeUtf ? 'writeUTF' : 'lines'}: numbers, order and escapes stay as they were written`, async (t) => {
+  test(`${writeUtf ? 'writeUTF' : 'lines'} framing: subscribers get JSON numbers, key order and escapes exactly as published`, async (t) => {
     const server = await serve(t)
     const ann = await new RawClient(t, server, { writeUtf }).loginAnonymously()
     const bob = new RawClient(t, server)

@@ -7,7 +7,7 @@ import { serve, serveChildOf, RawClient, type Line } from './support/server-unde
 for (const writeUtf of [false, true]) {
   const dialect = writeUtf ? 'writeUTF' : 'lines'
 
-  test(`${dialect}: log in, publish, receive, log out`, async (t) => {
+  test(`${dialect} framing: a client logs in, publishes, receives and logs out`, async (t) => {
     const server = await serve(t)
     const [ann, bob] = [new RawClient(t, server, { writeUtf }), new RawClient(t, server)]
     t.deepEqual(await ann.ask({ command: 'LOGIN', username: 'anonymous' }), {
@@ -33,7 +33,7 @@ for (const writeUtf of [false, true]) {
     t.false(bob.closed)
   })
 
-  test(`${dialect}: register once, log in with the secret, be refused without`, async (t) => {
+  test(`${dialect} framing: a username can be registered once, and its login needs the right password`, async (t) => {
     const server = await serve(t)
     const client = new RawClient(t, server, { writeUtf })
     t.deepEqual(await client.ask({ command: 'REGISTER', username: 'aaron', secret: 'sesame' }), {
@@ -117,7 +117,7 @@ for (const secret of [7, true, { a: 1 }, ['x'], 'x'.repeat(5_000)]) {
   })
 }
 
-test('a first activity with newly registered credentials logs the client in', async (t) => {
+test('a publish that carries newly registered credentials logs the client in implicitly', async (t) => {
   const server = await serve(t)
   const client = new RawClient(t, server)
   await client.ask({ command: 'REGISTER', username: 'eve', secret: 's' })
@@ -170,7 +170,7 @@ test('commands sent in one go are answered in order, also while a secret is hash
   t.deepEqual(commands, ['REGISTER_SUCCESS', 'LOGIN_SUCCESS', 'ACTIVITY_BROADCAST', 'ACTIVITY_BROADCAST'])
 })
 
-test('unknown features are not granted, and replies to a plain client name no features', async (t) => {
+test('a server grants no unknown features, and lists none to a client that requested none', async (t) => {
   const server = await serve(t)
   const client = new RawClient(t, server)
   const answer = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'telepathy'] })
@@ -179,7 +179,7 @@ test('unknown features are not granted, and replies to a plain client name no fe
   t.deepEqual(Object.keys(plain), ['command', 'info'])
 })
 
-test('ack: ids may come out of order and again; each is broadcast once, in order', async (t) => {
+test('messages whose ids arrive out of order or repeatedly are each broadcast once, in id order', async (t) => {
   const server = await serve(t)
   const client = new RawClient(t, server)
   await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack'] })
@@ -202,7 +202,7 @@ test('ack: ids may come out of order and again; each is broadcast once, in order
   )
 })
 
-test('ack: an id far ahead, or none, is refused', async (t) => {
+test('with acknowledgements enabled, a message whose id is missing, invalid or far ahead is refused', async (t) => {
   const server = await serve(t)
   for (const id of [1_002, 0, -1, 1.5, '1', undefined]) {
     const client = new RawClient(t, server)
@@ -216,7 +216,7 @@ test('ack: an id far ahead, or none, is refused', async (t) => {
   }
 })
 
-test('resume: the session goes on at another server where it stopped', async (t) => {
+test('a session that is resumed at another server continues where it stopped', async (t) => {
   const root = await serve(t)
   const child = await serveChildOf(t, root)
   const before = new RawClient(t, root)
@@ -283,7 +283,7 @@ test('resume: an index that was never sent cannot be confirmed', async (t) => {
   t.is((await client.ask({ command: 'DELIVERED', index: Number(at) + 1_000 }))['command'], 'INVALID_MESSAGE')
 })
 
-test('a server that leaves redirects its clients, in their dialect', async (t) => {
+test("a server that shuts down redirects each client in that client's own framing", async (t) => {
   const root = await serve(t)
   const child = await serveChildOf(t, root)
   const plain = await new RawClient(t, child).loginAnonymously()
@@ -354,7 +354,7 @@ test('the secret field of an anonymous client is ignored', async (t) => {
   }
 })
 
-test('versions: sent to a client that asks for features; a client with none in common is refused', async (t) => {
+test('a client that requests features is told the protocol version, and one with no version in common is refused', async (t) => {
   const server = await serve(t)
   const login = { command: 'LOGIN', username: 'anonymous' }
   const ask = (more: object): Promise<Line> => new RawClient(t, server).ask({ ...login, ...more })

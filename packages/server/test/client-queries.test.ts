@@ -35,7 +35,7 @@ test('clients: an anonymous MQTT client is listed with its filters, window and w
 })
 
 for (const count of [1_000, 5_000])
-  test(`clients: lag counts exactly the unsent of ${count} messages, in the queue and in the log`, (t) => {
+  test(`clients: the reported lag is exactly how many of ${count} messages are unsent, whether queued or still in the log`, (t) => {
     const { s } = mqttFixture(roomy)
     connect(s, { receiveMaximum: 24 }, subscribe(1), subscribe(1, { filter: '+' }))
     s.mqttPublisher()(
@@ -90,7 +90,7 @@ for (let seed = 1; seed <= 12; seed++)
     t.false(isLagUpperBound === true && seed % 2 === 0)
   })
 
-test('clients: an offline device waits only for its own messages, also in `jwp users`', (t) => {
+test("clients: an offline device's lag counts only its own messages, also in `jwp users`", (t) => {
   const s = new HistoryCore()
   const phone = s.logIn('ann')
   phone({ command: 'SUBSCRIBE', filters: ['mine'], durable: true })
@@ -112,7 +112,7 @@ for (const [offline, lag] of [
   ['missed', 2],
   ['all', 5],
 ] as const)
-  test(`clients: an offline device waits for the broadcasts that the policy ${offline} keeps`, (t) => {
+  test(`clients: an offline device's lag counts the broadcasts that --offline ${offline} keeps`, (t) => {
     const s = new HistoryCore({ ...roomy, offline })
     const say = s.lone.connect()
     const broadcast = (n: number) => say({ command: 'ACTIVITY_MESSAGE', activity: { n } })
@@ -125,7 +125,7 @@ for (const [offline, lag] of [
     t.is(numbersOf([...s.lone.linesOfLast()]).length, lag)
   })
 
-test('clients: a library client with a full window lags by its own topics', (t) => {
+test('clients: the lag of a library client with a full receive window counts only its subscribed topics', (t) => {
   const s = new HistoryCore(roomy)
   s.logIn('ann', { subscribe: ['mine'], window: 10 })
   s.publish((k) => (k % 3 === 0 ? 'mine' : 'other'), 300, 'x')
@@ -168,7 +168,7 @@ test('clients: messages that were denied when they were published do not count a
 })
 
 for (const qos of [0, 1] as const)
-  test(`clients: a backlog that overflows at QoS ${qos} is reported exactly if the session ends over it`, (t) => {
+  test(`clients: a backlog overflow at QoS ${qos} is reported if and only if it ends the session`, (t) => {
     const s = new HistoryCore({ backlogBytes: 50_000 })
     const resume = s.offlineSession('t')
     const send = s.mqttPublisher()
@@ -181,7 +181,7 @@ for (const qos of [0, 1] as const)
     t.is(resume().isPresent, qos === 0)
   })
 
-test('clients: a backlog beyond what a query may read is counted by the index, as an upper bound', (t) => {
+test('clients: for a backlog that is too large to scan, the lag is an upper bound taken from the index', (t) => {
   const s = new HistoryCore({ retentionBytes: 256_000_000 })
   s.logIn('ann')({ command: 'SUBSCRIBE', filters: ['t'], durable: true }, { command: 'LOGOUT' })
   for (let k = 0; k < 26; k++) s.publish('t', 10_000, '')
@@ -324,7 +324,7 @@ test('clients: an id that two users have is ambiguous, until a user or connectio
   t.deepEqual(find({ id: 'phon' }), [])
 })
 
-test('clients: neither an ended clean session nor, for a kick, an offline one makes an id ambiguous', (t) => {
+test('clients: looking up a client id ignores ended clean sessions, and a kick also ignores offline sessions', (t) => {
   const s = new HistoryCore()
   connect(s, { clientId: 'phone', sessionExpirySeconds: 0 }).close()
   s.logIn('ann')

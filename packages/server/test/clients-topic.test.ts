@@ -85,7 +85,7 @@ test('$sys/clients: a restart repeats no event, and reports the clients that it 
   )
 })
 
-test('$sys/clients: a rule, policy or purge for it needs level 6, which older servers could not read', (t) => {
+test('$sys/clients: an ACL rule, retention policy or purge for this topic requires feature level 6', (t) => {
   const errors: string[] = []
   const lone = new LoneCore({ limits: { level: 'keep' } }, (effect) => {
     if (effect.type === 'answer-operator' && effect.info !== undefined) errors.push(effect.info)
@@ -111,7 +111,7 @@ test('$sys/clients: a rule, policy or purge for it needs level 6, which older se
   )
 })
 
-test('client events are limited per kind, and the rest are summed', (t) => {
+test('client events are rate-limited per kind, and the suppressed ones are reported as counts', (t) => {
   const passed: ServerEvent[] = []
   const limit = new ClientEventLimit(2, (event) => passed.push(event))
   for (let k = 0; k < 5; k++) {

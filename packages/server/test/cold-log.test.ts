@@ -84,7 +84,7 @@ test('a disk-backed log caches only its tail and the most recently read blocks',
   t.deepEqual([100, 99, 10, 11, 20, 10, 30, 10, 20].map(readsAfter), [0, 0, 1, 1, 2, 2, 3, 3, 4])
 })
 
-test('a server that cannot read a cold entry reports a disk failure and exits with 1', (t) => {
+test('a server that cannot read an old log entry from disk reports a disk failure and exits with 1', (t) => {
   const before = new ManualCore()
   before.turn({ type: 'start' })
   before.logIn()

@@ -53,7 +53,7 @@ function rootWith(children: number, entries = 5): Fixture {
   return fixture
 }
 
-test('commit is the lowest acknowledged index of the children in sync', (t) => {
+test('the commit index is the lowest index that the in-sync children have acknowledged', (t) => {
   const fixture = rootWith(2)
   fixture.slowest = 3
   t.is(fixture.advanceTo(), 3)

@@ -11,14 +11,14 @@ const at = (name: string, host = name, port = 1, secret = 's'): Address => ({
 })
 const contacts = (...remembered: Address[]): Contacts => new Contacts(remembered, undefined)
 
-test('a server met at a new address loses its old address and moves to the front of the contacts', (t) => {
+test('direct contact with a server at a new address replaces its old address, and moves it to the front of the contact list', (t) => {
   const known = contacts(at('a'), at('b'))
   t.true(known.met(at('b', 'elsewhere', 7)))
   t.deepEqual(known.all(), [at('b', 'elsewhere', 7), at('a')])
   t.false(known.met(at('b', 'elsewhere', 7)), 'nothing new')
 })
 
-test('a second-hand address is kept beside the known address until the server is met again', (t) => {
+test('an address reported by another server is kept beside the known address until the next direct contact', (t) => {
   const known = contacts(at('b', 'new'))
   t.true(known.heardOf(at('b', 'old')))
   t.deepEqual(

@@ -22,7 +22,7 @@ test('under steady traffic, a socket write counts as delivered after little more
   }
 })
 
-test('a client that joins an up-to-date stream keeps its own earlier write times', (t) => {
+test('a slow client that catches up with the shared live stream keeps the times of its own earlier socket writes', (t) => {
   const slow = new DeliveryTimes(0)
   const shared = new DeliveryTimes(0)
   shared.wrote(50, 1_000)

@@ -136,7 +136,7 @@ test('the device field is ignored for anonymous clients and without the feature 
   t.is((await new RawClient(t, server).ask(nobody))['info'], 'logged in as user anonymous')
 })
 
-test('a session with message ids stays with its device', async (t) => {
+test('a session that uses message ids cannot switch to another device without logging out', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const [phone] = await logIn(t, server, 'phone')

@@ -65,7 +65,7 @@ function rewrite(file: string, change: (bytes: Buffer) => unknown): void {
 
 const flip = (file: string, at: number): void => rewrite(file, (bytes) => (bytes[at]! ^= 1))
 
-test('a torn tail and an uncommitted segment are cut at opening', async (t) => {
+test('opening the history discards a torn write and an uncommitted segment file', async (t) => {
   const path = await filledFolder(t)
   t.is(statSync(segmentFiles(path)[0]!).mode & 0o777, 0o600)
   appendFileSync(segmentFiles(path)[2]!, 'torn')
@@ -99,7 +99,7 @@ for (const [fault, harm, lost, scrubDelayMs] of [
     await close()
   })
 
-test('removed chunks give their space back, in the active segment too, and damage survives the move', async (t) => {
+test('removing history chunks frees disk space, also in the active segment, and a damaged chunk is still detected after compaction', async (t) => {
   const path = await filledFolder(t)
   flip(segmentFiles(path)[1]!, 0)
   const { store, close, damaged, notIntact } = await open(path)
@@ -129,7 +129,7 @@ for (const isRestarted of [false, true])
     await history.close()
   })
 
-test('abandoned iterators use up no readers, and reads keep few files open', async (t) => {
+test('abandoned history iterators use up no LMDB reader slots, and reads keep few files open', async (t) => {
   const { store, close, notIntact } = await open(newFolder(t))
   const many = Array.from({ length: 300 }, (_, k) => chunkAt(k + 1, 10_000))
   for (const chunk of many) {
@@ -248,7 +248,7 @@ test('kill -9 during writes and compaction loses no completed write, and leaves 
   }
 })
 
-test('a write that does not fit is rejected and changes nothing', async (t) => {
+test('a history write that does not fit on the disk is rejected and changes nothing', async (t) => {
   const path = newFolder(t)
   const child = spawn('sh', ['-c', 'ulimit -f 2048; exec "$0" "$@"', process.execPath, writer, path, '1e9'])
   const lines: string[] = []

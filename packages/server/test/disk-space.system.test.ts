@@ -5,7 +5,7 @@ import { spaceFrom } from '#dist/shell/disk/disk-space.js'
 
 const virtiofs = { bsize: 1_048_576, blocks: 1_000, bavail: 10 }
 
-test('where Node reports no frsize, the system is asked for it', (t) => {
+test("if Node does not report a file system's block size (frsize), the operating system is queried for it", (t) => {
   t.is(spaceFrom(virtiofs, '/proc').freeBytes, 10 * statfsSync('/proc').bsize)
   t.is(spaceFrom(virtiofs, '/proc/missing').freeBytes, 10 * virtiofs.bsize)
 })

@@ -210,7 +210,7 @@ test('a folder of another server is refused, and stays as it is', async (t) => {
   t.deepEqual(canonical(await restoredFrom(path)), canonical(before))
 })
 
-test('a folder with something else in it is refused', async (t) => {
+test('a data folder that contains unrelated files is refused', async (t) => {
   const path = newFolder(t)
   const folder = join(path, '..')
   writeFileSync(join(folder, 'letter.txt'), 'dear reader')
@@ -362,7 +362,7 @@ for (const [title, restartAfter] of [
   })
 }
 
-test('entries that were dropped before they were written leave no hole', async (t) => {
+test('log entries that were dropped before they reached the disk leave no hole in the restored log', async (t) => {
   const path = newFolder(t)
   const store = await openAndBegin(path)
   const publisher = asPublisherId('somebody')

@@ -76,7 +76,7 @@ for (const [what, text, offset] of [
   ['key of a metadata row', 'epoch', 4],
   ['name of a table', 'cursors\0', 6],
 ] as const)
-  test(`a flipped bit in the ${what} is refused`, async (t) => {
+  test(`a data folder with a flipped bit in the ${what} is refused`, async (t) => {
     const path = newFolder(t)
     await (await running(path, [{ highestEpochNumber: 3, cursors: [[asPublisherId('reader'), 6]] }])).close()
     rewrite(join(path, 'data.mdb'), (bytes) => {

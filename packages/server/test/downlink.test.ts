@@ -182,7 +182,7 @@ test('any parent sends a joining child at most one window of entries beyond its 
   t.is(fixture.downlink.sentTo(child), 2_000)
 })
 
-test('a joining child whose disk hangs holds the log for 30 s at most', (t) => {
+test('a joining child whose disk hangs delays log compaction for at most 30 s', (t) => {
   const { fixture, child, flushAll } = joiningBelowChild()
   flushAll()
   t.is(fixture.downlink.nextDeadlineMs(), fixture.time.nowMs + 30_000)
@@ -300,7 +300,7 @@ test('a lost child no longer limits the indexes sent to all children', (t) => {
   t.deepEqual(fixture.flush(), [])
 })
 
-test("a child's batch receipt is piggybacked on a LOG message", (t) => {
+test("a parent piggybacks its acknowledgement of a child's batch on a log replication message", (t) => {
   const fixture = rootWith(1)
   fixture.join('child')
   fixture.receipt = 3
@@ -311,7 +311,7 @@ test("a child's batch receipt is piggybacked on a LOG message", (t) => {
   t.deepEqual(fixture.take(), [], 'for a receipt alone no LOG is made')
 })
 
-test('a LOG message carries the index that all servers have applied, and requests immediate reports only while a client waits', (t) => {
+test('a log replication message carries the index that all servers have applied, and requests immediate reports only while a client waits', (t) => {
   const fixture = rootWith(4)
   fixture.stable.index = 2
   fixture.demand.upTo = 3
@@ -351,7 +351,7 @@ function catchingUp() {
 }
 const fullTurn = (4 * maxBatchBytes) / 65_536
 
-test('beside light traffic, a child that is far behind gets a small step every 2 ms, up to the end', (t) => {
+test('under light live traffic, a child that is far behind gets a small batch every 2 ms until it has caught up', (t) => {
   const { fixture, sentAfterTurn } = catchingUp()
   t.is(sentAfterTurn(), 2)
   t.false(fixture.downlink.hasMore)

@@ -181,7 +181,7 @@ test('unconfirmed messages are redelivered after a device is killed, except thos
   t.deepEqual(await readUpTo(third, 'five'), ['two', 'five'])
 })
 
-test('malformed cursors are rejected, and one beyond what was sent skips nothing', async (t) => {
+test("a device's malformed cursors are rejected, and confirming a cursor beyond the messages sent to it skips none", async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const phone = { ...ann, device: 'phone', features: [...features, 'cursors'] }

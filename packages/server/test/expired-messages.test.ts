@@ -74,7 +74,7 @@ for (const limits of [{ messages: 3 }, { ageMs: 30_000 }])
     t.deepEqual(s.losses, {})
   })
 
-test('messages in a backlog are kept beyond the count limit of a policy', (t) => {
+test('messages in a backlog are kept beyond the message count limit of a retention policy', (t) => {
   const s = new HistoryCore()
   s.setPolicy('n/#', { messages: 3 })
   const jobs = s.idleGroup('n/#')
@@ -111,7 +111,7 @@ test('the loss ledger survives a restart', (t) => {
   t.deepEqual(next.losses, s.losses)
 })
 
-test("a later timestamp from a merge does not extend a message's expiry", (t) => {
+test('a message that gets a later timestamp when a partition heals does not have its expiry extended by that delay', (t) => {
   const [receivedMs, meta] = [1_800_000_000_000, { ttl: 3, received: 1_800_000_000 }]
   t.deepEqual(
     [-500, 17_000].map((laterMs) => expiryUnixMsOf(meta, timestampAtUnixMs(receivedMs + laterMs))),

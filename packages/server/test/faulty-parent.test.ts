@@ -88,9 +88,9 @@ const invalidMessages: readonly (readonly [string, ServerMessage])[] = [
   ['a log that begins before the first entry', log(0, [marker])],
   ['a log that leaves a hole', log(9, [marker])],
   ['a log with a gap in sequence numbers', log(1, [marker, entry('x', 2)])],
-  ['a log that repeats a number', log(1, [marker, entry('x', 1), entry('x', 1)])],
+  ['a log that repeats a sequence number', log(1, [marker, entry('x', 1), entry('x', 1)])],
   [
-    'a snapshot that ends elsewhere than its lineage',
+    'a snapshot whose index disagrees with its term history',
     {
       type: 'SNAPSHOT',
       index: 500,

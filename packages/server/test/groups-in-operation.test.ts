@@ -67,7 +67,7 @@ const purge = (filter: string): ServerInput => ({
 })
 
 for (const how of ['has ended', 'is still open'])
-  test(`a member that resumes keeps its jobs and settles them: its connection ${how}`, (t) => {
+  test(`a group member that resumes its session keeps its jobs and can finish them, when its old connection ${how}`, (t) => {
     const { lone, connect, publish, report } = setUp()
     const [first, other] = [connect(), connect()]
     first(consume({ consumer: 1, maxAttempts: 1, concurrency: 2 }))
@@ -101,7 +101,7 @@ test('a worker that has died loses its jobs within 2 s, and no other session can
   t.like(batches(other()), [{ attempt: 2 }])
 })
 
-test('a job keeps its attempt count if its member was moved and does not return', (t) => {
+test('a job keeps its attempt count if its worker resumes on another connection and does not rejoin the group', (t) => {
   const { lone, connect, publish } = setUp()
   const [first, other] = [connect(), connect()]
   first(consume({ consumer: 1, maxAttempts: 1 }))
@@ -233,7 +233,7 @@ for (const reason of ['failed', 'lease-expired', 'member-lost'] as const)
     t.deepEqual(letter!['activity'], activity)
   })
 
-test('a job of the largest size has room for the details of its dead letter', (t) => {
+test('a job of the maximum size still becomes a dead letter with its error details', (t) => {
   const { connect, publish, dead } = setUp()
   const say = connect()
   say(consume({ maxAttempts: 1 }))
@@ -242,7 +242,7 @@ test('a job of the largest size has room for the details of its dead letter', (t
   t.like(deadLetterIn(dead()[0]!['meta']), { error: 'no luck' })
 })
 
-test('a retry runs each dead letter once, as its original, and only in its group', (t) => {
+test("retrying a group's dead letters runs each once, as the original message, and only in that group", (t) => {
   const { lone, connect, publish, retry, report, dead } = setUp({ limits: { retentionMs: 2_000 } })
   const [say, others] = [connect(), connect()]
   others({ command: 'SUBSCRIBE', filters: ['jobs/#'] }, consume({ group: 'h', concurrency: 9 }))
@@ -294,7 +294,7 @@ test('a purged job that waits for a retry does not count as missed, whether it i
   }
 })
 
-test('a purge covers a dead letter that is published while the purge is on its way', (t) => {
+test('a purge also removes the dead letter of a job that fails at the same moment', (t) => {
   const { lone, connect, publish, dead, report } = setUp()
   const say = connect()
   say(consume({ maxAttempts: 1 }))
@@ -305,7 +305,7 @@ test('a purge covers a dead letter that is published while the purge is on its w
   t.deepEqual(dead(), [])
 })
 
-test('a purge covers an archived dead letter whose topic was too long to keep', (t) => {
+test('a purge removes an archived dead letter whose original topic was too long to fit into the dead-letter topic', (t) => {
   const { lone, connect, send, dead } = setUp({ limits: { retentionMs: 2_000 } })
   const say = connect()
   say(consume({ maxAttempts: 1 }))
@@ -317,7 +317,7 @@ test('a purge covers an archived dead letter whose topic was too long to keep', 
   t.deepEqual(dead(), [])
 })
 
-test('missed jobs are recorded without a member, and the next member is told', (t) => {
+test('jobs that a group loses while it has no members are counted, and reported to the next member', (t) => {
   const { lone, connect, publish, report } = setUp({
     limits: { retentionBytes: 20_000, backlogBytes: 5_000 },
   })
@@ -341,7 +341,7 @@ test('missed jobs are recorded without a member, and the next member is told', (
   t.deepEqual(told(connect()(consume())), [])
 })
 
-test('a purge spares the dead letters of other topics that were too long to keep', (t) => {
+test('a purge spares dead letters of other topics, even if those were too long to fit into the dead-letter topic', (t) => {
   const { lone, connect, send, dead, retry } = setUp({ limits: { retentionMs: 2_000 } })
   const say = connect()
   say(consume({ maxAttempts: 1, concurrency: 9 }))

@@ -63,7 +63,7 @@ test('a cluster has a limited number of groups', (t) => {
   t.like(connect()(consume()), [{ command: 'CONSUME_FAILED', code: 'no-room' }])
 })
 
-test('a renewed lease stays; a silent member loses its job, which is retried after the backoff', (t) => {
+test("a member that renews its lease keeps its job, and a silent member's job is retried after the backoff", (t) => {
   const { lone, connect, publish } = setUp()
   const [slow, other] = [connect(), connect()]
   slow(consume({ leaseMs: 2_000 }))
@@ -92,7 +92,7 @@ test('a leaving member returns its jobs at once, without using up an attempt', (
   t.like(second(), [{ command: 'JOBS', count: 1, attempt: 1 }, { activity: { name: 'y' } }])
 })
 
-test('a deny rule within the filter ends the membership, and the jobs wait', (t) => {
+test("a deny rule for part of a group's filter removes the member, and the group keeps its jobs", (t) => {
   const { connect, publish, deny, report } = setUp()
   const say = connect()
   say(consume())
@@ -130,7 +130,7 @@ test('a job that is denied just after its assignment waits, without using up an 
 
 for (const [which, topic] of [
   ['its topic', 'jobs/a'],
-  ['a topic too long to keep', `jobs/${'a'.repeat(505)}`],
+  ['an original topic too long to fit into the dead-letter topic', `jobs/${'a'.repeat(505)}`],
 ] as const)
   test(`a dead letter outlasts the retention, and needs permission for ${which}`, (t) => {
     const { lone, connect, publish, deny, report } = setUp({ limits: { retentionMs: 2_000 } })
@@ -146,7 +146,7 @@ for (const [which, topic] of [
     t.deepEqual(read(), [])
   })
 
-test('a group without members keeps its jobs beyond the log, and counts them', (t) => {
+test('a group without members keeps and counts its jobs after the log has dropped them', (t) => {
   const { lone, connect, publish, report } = setUp({ limits: { retentionBytes: 20_000, retentionMs: 2_000 } })
   connect()(consume(), { command: 'UNCONSUME', id: 1 })
   const sent = Array.from({ length: 500 }, (_, k) => String(k))

@@ -56,7 +56,7 @@ test('a new policy does not reveal messages that expired under the default age',
 })
 
 for (const relief of ['purged', 'given another policy'])
-  test(`a byte limit shows no older messages when one of its topics is ${relief}`, (t) => {
+  test(`a retention policy's byte limit does not reveal expired messages when one of its topics is ${relief}`, (t) => {
     const s = new HistoryCore()
     s.setPolicy('cam/#', { bytes: 4_700 })
     const numbers = s.publish('cam/a', 5).slice(-1)

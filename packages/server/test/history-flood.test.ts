@@ -137,7 +137,7 @@ test('topics lost in a flood without subscribers are recorded by name range once
   t.is(forgotten.of('other/#').index, 0)
 })
 
-test('the losses of each backlog survive a restart and a copy, and an older server sees them all', (t) => {
+test('the record of which backlogs lost messages survives a restart and a history copy, and an older server reads it as a loss for all', (t) => {
   const store = new MemoryHistoryStore()
   const { leave, flood } = server(store)
   leave('good', 'good/#')

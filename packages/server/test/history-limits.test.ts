@@ -5,7 +5,7 @@ import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.
 
 for (const retentionBytes of [1_000_000, 20_000])
   for (const topics of [1, 3, 90])
-    test(`a byte limit keeps the newest messages of ${topics} topics, with a log of ${retentionBytes}`, (t) => {
+    test(`a retention policy's byte limit keeps the newest messages of ${topics} topics, with a log of ${retentionBytes} bytes`, (t) => {
       const s = new HistoryCore({ retentionBytes })
       const time = s.lone.nowMs
       s.setPolicy('cam/#', { bytes: 20_480 })
@@ -22,7 +22,7 @@ for (const retentionBytes of [1_000_000, 20_000])
       t.deepEqual(s.losses, {})
     })
 
-test('a large byte limit counts the log and the store together', (t) => {
+test("a retention policy's large byte limit counts messages in both the log and the history store", (t) => {
   const s = new HistoryCore({ retentionBytes: mebibyte })
   s.setPolicy('cam/#', { bytes: 3 * mebibyte })
   const all = range(0, 10).flatMap(() => s.publish((k) => `cam/${k % 2}`, 10, 'x'.repeat(50_000)))
@@ -35,7 +35,7 @@ test('a large byte limit counts the log and the store together', (t) => {
   }
 })
 
-test('a backlog outlasts a byte limit', (t) => {
+test("messages in a backlog are kept beyond a retention policy's byte limit", (t) => {
   const s = new HistoryCore()
   s.setPolicy('jobs', { bytes: 5_000 })
   const join = s.idleGroup('jobs')
@@ -45,7 +45,7 @@ test('a backlog outlasts a byte limit', (t) => {
 })
 
 for (const limits of [{ ageMs: 3_000 }, { messages: 2 }])
-  test(`a replay that reaches the end of ${JSON.stringify(limits)} is complete`, (t) => {
+  test(`a replay that is cut off by the retention policy ${JSON.stringify(limits)} reports no missed messages`, (t) => {
     const s = new HistoryCore()
     const time = s.lone.nowMs
     s.setPolicy('a/#', { ageMs: 3_600_000 })
@@ -104,7 +104,7 @@ test('a purged message is not archived in a chunk with later ones', (t) => {
   t.deepEqual(s.page('a'), { numbers, gap: undefined })
 })
 
-test('an offline session keeps no other topic past its age', (t) => {
+test('an offline session does not keep messages of unrelated topics beyond their retention age', (t) => {
   const s = new HistoryCore({ retentionMs: 5_000, retentionBytes: 100_000 })
   const resume = s.offlineSession('dev/#')
   s.mqttPublisher()(1, ['dev/lamp'], 'on')
@@ -117,7 +117,7 @@ test('an offline session keeps no other topic past its age', (t) => {
   t.deepEqual(resume(), { isPresent: true, texts: ['on'] })
 })
 
-test('ranges of lost topics cover every loss, and few other topics', (t) => {
+test('the name ranges that summarise topics with lost messages include every such topic, and few others', (t) => {
   const lost = new LostTopics()
   const topics = range(0, 3_000).map((k) => [`junk/${k}`, `x${k}/y`, `${'long'.repeat(20)}/${k}`][k % 3]!)
   for (const topic of topics) lost.add({ low: topic, high: topic, index: 1, timestamp: 1, reliableIndex: 0 })

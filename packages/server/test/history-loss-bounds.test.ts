@@ -24,7 +24,7 @@ function visit(s: HistoryCore, publish: () => number[]): number[] {
 
 for (const earlier of [0, 1, 100])
   for (const isRestarted of [false, true])
-    test(`a flood while a user is offline is no gap in its backlog: ${JSON.stringify({ earlier, isRestarted })}`, (t) => {
+    test(`messages published and evicted while a user is offline cause no gap in its earlier backlog: ${JSON.stringify({ earlier, isRestarted })}`, (t) => {
       const s = new HistoryCore()
       s.publish('chat/busy', earlier)
       const numbers = visit(s, () =>
@@ -34,7 +34,7 @@ for (const earlier of [0, 1, 100])
       t.deepEqual(backlogOf(isRestarted ? s.restarted() : s), { numbers, hasGap: false })
     })
 
-test('a flood of topics while a user is offline is no gap in its backlog', (t) => {
+test('a flood of distinct topics while a user is offline causes no gap in its earlier backlog', (t) => {
   const s = new HistoryCore({ quotaMemoryBytes: 10_000_000 }, 'memory')
   const numbers = visit(s, () =>
     [...s.publish('chat/quiet', 2, ''), ...s.publish('other', 2, '')].slice(0, 2),
@@ -43,14 +43,14 @@ test('a flood of topics while a user is offline is no gap in its backlog', (t) =
   t.deepEqual(backlogOf(s), { numbers, hasGap: false })
 })
 
-test('a flood that evicts a message of the backlog is a gap', (t) => {
+test('a user gets a gap notice if a flood of messages evicts part of its backlog', (t) => {
   const s = new HistoryCore()
   visit(s, () => s.publish('chat/busy', 1))
   s.publish('chat/busy', 100)
   t.deepEqual(backlogOf(s), { numbers: [], hasGap: true })
 })
 
-test('a loss that an older release has stored counts from the start of the log', (t) => {
+test('a message loss that an older release stored without a start index is assumed to begin at the start of the log', (t) => {
   const rows = new TopicRows([['a', [0, 0, 0, 0, 0, 70, 700, 70, 0, 0]]])
   t.deepEqual(rows.all.get('a')!.removedIn, [[0, 70]])
 })

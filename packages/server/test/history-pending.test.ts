@@ -62,7 +62,7 @@ test('the backlog of a session evicts no job that waits for its retry', (t) => {
   t.is(s.lone.core.status().history!.bytes, s.storedBytes)
 })
 
-test('the operator sees a leased job that outlives --backlog-age', (t) => {
+test('a leased job that expires at --backlog-age is reported to the operator as lost', (t) => {
   const s = new HistoryCore({ retentionMs: 2_000, backlogMs: 10_000 })
   workerOf(s, { backoffMs: 50_000 }).run('jobs/a', 1, 'failed')
   s.lone.pass(20_000)
@@ -70,7 +70,7 @@ test('the operator sees a leased job that outlives --backlog-age', (t) => {
 })
 
 for (const limit of [{ backlogBytes: 50_000 }, { historyBytes: 100_000 }, undefined])
-  test(`a page has a gap exactly if dead letters were evicted: ${JSON.stringify(limit)}`, (t) => {
+  test(`a history page of dead letters reports a gap if and only if some were evicted: ${JSON.stringify(limit)}`, (t) => {
     const s = new HistoryCore({ retentionMs: 2_000, ...limit })
     const worker = workerOf(s, { maxAttempts: 1 })
     for (let k = 0; k < 20; k++) worker.run('jobs/a', 10, 'failed')

@@ -54,7 +54,7 @@ test('with ignoresSkips, a reader does not report messages lost in a partition a
   t.deepEqual([reader.isDone, reader.takeGap()], [true, 0])
 })
 
-test('truncated messages are still read, and those that a snapshot has replaced are a gap', (t) => {
+test('a reader still returns messages truncated from the log during its read, and reports those replaced by a snapshot as a gap', (t) => {
   const reader = readerOf({ start: 2 })
   reader.truncateTo(8, [message(9), message(10), message(11)])
   reader.restartAt(5)

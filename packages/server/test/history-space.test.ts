@@ -126,7 +126,7 @@ for (const flood of ['plain', 'pending'])
     t.deepEqual(join(), jobs)
   })
 
-test('a damaged chunk is a gap only for its readers, and only where it was', (t) => {
+test('a damaged history chunk causes a gap only for readers of its topic and index range', (t) => {
   const s = new HistoryCore()
   s.setPolicy('#', month)
   const join = s.idleGroup('jobs')

@@ -148,7 +148,7 @@ test('the disk store satisfies the HistoryStore contract', contract, async (t) =
   return history
 })
 
-test('downtime is the lesser of what the wall clock and the uptime say', (t) => {
+test("a server's downtime is the smaller of the estimates from the wall clock and from the system uptime", (t) => {
   const then = [1_000_000, 500] as const
   t.is(downtimeBetween(then, [1_000_200, 700]), 200)
   t.is(downtimeBetween(then, [9_000_000, 700]), 200, 'the wall clock jumped ahead')

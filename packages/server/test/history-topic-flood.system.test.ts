@@ -1,4 +1,4 @@
-/** More topics lose messages than the history can mark. */
+/** More topics lose messages than the history can track individually. */
 import test from 'ava'
 import { HistoryCore, range } from './support/history-core.js'
 

@@ -149,7 +149,7 @@ test('without a policy, history ends at the retention age', (t) => {
   has(t, s.page('room', { after }), { numbers: [], gap: 'removed' }, 'the cursor is stale')
 })
 
-test('a count limit holds per topic, exactly, in the log and beyond it', (t) => {
+test("a retention policy's message count limit applies exactly to each topic, in both the log and the archive", (t) => {
   const s = server()
   s.change('room/+', { does: 'set', limits: { messages: 5 } })
   s.publish([...times(8, 'room/a'), ...times(3, 'room/b')])
@@ -215,7 +215,7 @@ test('a purge applies to the rest of a backlog that is being read from the log',
   t.deepEqual(numbersOf(slow({ command: 'RECEIVED', count: 2 })), [3])
 })
 
-test('a damaged chunk that no peer has is a gap, and the rest is still read', (t) => {
+test('a damaged history chunk that no other server can supply is reported as a gap, and other messages are still read', (t) => {
   const store = new (class extends MemoryHistoryStore {
     override read(chunk: Chunk) {
       return chunk.topic === 'room' && chunk.count === 2 ? 'damaged' : super.read(chunk)

@@ -9,7 +9,7 @@ import { eventually } from '@jwp/transport'
 import { ContactsFile } from '#dist/shell/contacts-file.js'
 import { runtimeFolderOfTest, serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
-test('HTTP: health, status without secrets, metrics', async (t) => {
+test('a server serves its health, its metrics and a status without secrets over HTTP', async (t) => {
   const root = await serve(t, { secret: 'of-the-root' })
   const child = await serveChildOf(t, root, { secret: 'of-the-child' })
   await new RawClient(t, child).loginAnonymously()
@@ -149,7 +149,7 @@ test('a server exits with an explanation if its parent secret is wrong or its na
   t.like(await twin.stopped, { exitCode: 4, info: 'the name bob is in use in that cluster' })
 })
 
-test('a parent that is not there yet is waited for', async (t) => {
+test('a server waits for a configured parent that has not started yet', async (t) => {
   const late = await serve(t, { secret: 'right' })
   const { port } = late
   late.kill()
@@ -161,24 +161,27 @@ test('a parent that is not there yet is waited for', async (t) => {
   await eventually('it joins', () => (child.status().role === 'child' ? true : undefined))
 })
 
-test.serial('without its runtime folder a server keeps its contacts, or says that it cannot', async (t) => {
-  const folder = vanishingFolder(t)
-  const troubles: string[] = []
-  const contacts = new ContactsFile('1', (error) => troubles.push((error as Error).message))
-  const met = [{ name: asServerName('b'), host: 'localhost', port: 2, secret: 'bbb' }]
-  rmSync(folder, { recursive: true })
-  contacts.remember(met)
-  await contacts.close()
-  t.deepEqual(contacts.contacts, met)
-  t.deepEqual(troubles, [])
+test.serial(
+  'a server whose runtime folder was removed still saves its known servers, or reports why it cannot',
+  async (t) => {
+    const folder = vanishingFolder(t)
+    const troubles: string[] = []
+    const contacts = new ContactsFile('1', (error) => troubles.push((error as Error).message))
+    const met = [{ name: asServerName('b'), host: 'localhost', port: 2, secret: 'bbb' }]
+    rmSync(folder, { recursive: true })
+    contacts.remember(met)
+    await contacts.close()
+    t.deepEqual(contacts.contacts, met)
+    t.deepEqual(troubles, [])
 
-  rmSync(folder, { recursive: true })
-  writeFileSync(folder, 'in the way')
-  contacts.remember(met)
-  await contacts.close()
-  t.is(troubles.length, 1)
-  t.regex(troubles[0]!, /is not a directory$/)
-})
+    rmSync(folder, { recursive: true })
+    writeFileSync(folder, 'in the way')
+    contacts.remember(met)
+    await contacts.close()
+    t.is(troubles.length, 1)
+    t.regex(troubles[0]!, /is not a directory$/)
+  },
+)
 
 test.serial('files of servers that have been gone for a month are removed, others are not', async (t) => {
   const folder = vanishingFolder(t)

@@ -271,7 +271,7 @@ test('a reader resumes from its position, at any server', async (t) => {
   )
 })
 
-test('a reader that does not read costs no memory, and gets everything when it does', async (t) => {
+test('a stalled GET /events reader uses no extra server memory, and gets every message once it reads', async (t) => {
   const server = await serve(t)
   const sent = request({ host: 'localhost', port: server.port, path: '/events', agent: false })
   sent.on('error', () => undefined)

@@ -285,7 +285,7 @@ test('a server refuses join requests while it waits for a snapshot', (t) => {
   t.deepEqual(fixture.answers(), ['busy'])
 })
 
-test('a server that has dropped entries unknown to this tree is refused, because joining would lose them', (t) => {
+test('a join is refused if the joining server has compacted away log entries that this tree lacks, since they would be lost', (t) => {
   const fixture = rootFixture()
   fixture.write(['a'], 1)
   const lost = joinRequest('x', {

@@ -67,7 +67,7 @@ test('KeptRuns matches a plain array of log entries after any appends, truncatio
   )
 })
 
-test('any index range within a run can be read, in any order of requests', (t) => {
+test('KeptRuns returns any index range within a group of entries (run), in any order of requests', (t) => {
   const parts = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 12 })
   fc.assert(
     fc.property(parts, share, fc.array(fc.tuple(share, share), { maxLength: 40 }), (counts, drop, asked) => {
@@ -90,7 +90,7 @@ test('any index range within a run can be read, in any order of requests', (t) =
   )
 })
 
-test('dropping or truncating part of a run keeps the rest of the run', (t) => {
+test('dropping or truncating part of a group of log entries (run) keeps the rest of the group', (t) => {
   const kept = new KeptRuns(10)
   kept.append(logRun(11, 5, 1))
   const numbers = (runs: readonly LogRun[]): number[] => entriesIn(runs).map(({ n }) => n)
@@ -103,7 +103,7 @@ test('dropping or truncating part of a run keeps the rest of the run', (t) => {
   t.is(kept.at(15).n, 15)
 })
 
-test('many thousand short runs are dropped bit by bit, and those that remain are still found', (t) => {
+test('KeptRuns still finds the remaining entries while thousands of separately appended ones are gradually dropped', (t) => {
   const kept = new KeptRuns(0)
   const body = new Uint8Array(0)
   for (let n = 1; n <= 10_000; n++)

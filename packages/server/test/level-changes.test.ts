@@ -22,7 +22,7 @@ function raisedAtMs(oldest: number): number | undefined {
   return atMs
 }
 
-test('a new root waits for older servers to reattach before it raises the level', (t) => {
+test('a new root waits for older servers to reattach before it raises the feature level', (t) => {
   t.is(raisedAtMs(1), 2_000)
   t.is(raisedAtMs(6), 0)
 })

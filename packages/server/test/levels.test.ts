@@ -53,7 +53,7 @@ test('the feature level rises if all servers support it, and a repeated request 
   )
 })
 
-test('raising the level fails while an older server is attached, and the error names that server', (t) => {
+test('raising the feature level fails while an older server is attached, and the error names that server', (t) => {
   const root = aRoot()
   joins(root, asLinkId(4), 'old')
   t.deepEqual(answersIn(raise(root, 2)), [
@@ -88,7 +88,7 @@ function started(settings: CoreSettings = {}): ManualCore {
 
 const needsOperator = /this needs level 2: upgrade all servers, then run "jwp level 2"/
 
-test('a new cluster raises its level on first need, also after a restart', (t) => {
+test('a new cluster raises its feature level automatically when a feature first needs it, also after a restart', (t) => {
   const first = started()
   first.flushLazyWrites()
   const second = started({ restored: first.onDisk, incarnation: '2' })
@@ -97,7 +97,7 @@ test('a new cluster raises its level on first need, also after a restart', (t) =
   t.is(second.core.status().levels?.log, 2)
 })
 
-test('an older server is remembered after it has left, and after a restart', (t) => {
+test('a server of an older release prevents automatic feature level raises even after it has left and the root has restarted', (t) => {
   const root = started()
   joins(root, asLinkId(4), 'old')
   root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
@@ -106,7 +106,7 @@ test('an older server is remembered after it has left, and after a restart', (t)
   t.is(root.core.status().levels?.log, 1)
 })
 
-test('an older server is remembered by servers that only heard of it', (t) => {
+test("a root remembers an older server's feature level even if it only learnt of it from another server", (t) => {
   const root = started()
   joins(root, asLinkId(4), 'upgraded', { speaks: 2, levels: { log: 1, speaks: 2, oldest: 1 } })
   root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
@@ -114,21 +114,21 @@ test('an older server is remembered by servers that only heard of it', (t) => {
   t.is(root.core.status().levels?.oldest, 1)
 })
 
-test('state written by an older release counts as an older server', (t) => {
+test('stored state from an older release prevents automatic feature level raises', (t) => {
   t.regex(ban(started({ restored: nothingStored }))!, needsOperator)
 })
 
-test('a cluster upgraded from level 3 software raises its level only as far as a feature needs', (t) => {
+test('a cluster upgraded from software with feature level 3 raises its feature level only as far as a feature needs', (t) => {
   const root = started({ restored: { ...nothingStored, oldestLevel: 3 } })
   t.is(ban(root), 'done')
   t.like(root.core.status().levels, { log: 2, speaks: newestLevel, oldest: 3 })
 })
 
-test('an orphan does not raise the level on first need', (t) => {
+test('a server that is looking for a parent does not raise the feature level automatically', (t) => {
   t.regex(ban(started({ remote: address('parent') }))!, /not connected to its cluster/)
 })
 
-test('an orphan refuses to raise the level, because it does not know the other servers', (t) => {
+test('a server that is looking for a parent refuses to raise the feature level, because it does not know the other servers', (t) => {
   const orphan = new ManualCore({ disk: undefined, remote: address('parent') })
   orphan.turn({ type: 'start' })
   const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
@@ -146,7 +146,7 @@ test('a server never adopts a feature level that it does not support', (t) => {
   t.is(root.core.status().levels?.log, newestLevel)
 })
 
-test('a cluster with a raised level refuses older servers, and reports no common version to an older root', (t) => {
+test('a cluster with a raised feature level refuses older servers, and reports no common version to an older root', (t) => {
   const root = aRoot()
   raise(root, 2)
   const info =

@@ -4,7 +4,7 @@ import type { Link } from '@jwp/transport'
 import { LinkShell } from '#dist/shell/link-shell.js'
 import { partial } from './support/partial.js'
 
-test('only bytes after the last whole message restart the heartbeat timeout at a tick', (t) => {
+test("a timer tick restarts a link's heartbeat timeout only if part of a new message has arrived", (t) => {
   const inputs: string[] = []
   const shell = new LinkShell(
     ({ type }) => void inputs.push(type),

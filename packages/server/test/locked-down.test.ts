@@ -54,7 +54,7 @@ async function serveWithLog(t: ExecutionContext, options: Partial<ServerProcessO
   return { server, lines, logged, metrics }
 }
 
-test('without credentials, no protocol and no command gets in', async (t) => {
+test('with anonymous access denied, clients without credentials are refused on every protocol', async (t) => {
   const server = await serve(t, locked)
   const login = { command: 'LOGIN', username: 'anonymous' }
   const resume = { session: '0'.repeat(32), publisher: '0'.repeat(32), lineage: [] }
@@ -81,7 +81,10 @@ test('without credentials, no protocol and no command gets in', async (t) => {
 
 for (const [beside, options] of [
   ['alone', {}],
-  ['beside a provider', { authCommand: `while read -r line; do echo '{"allowed":false}'; done` }],
+  [
+    'with an authentication provider',
+    { authCommand: `while read -r line; do echo '{"allowed":false}'; done` },
+  ],
 ] as const)
   test(`a user whom an operator adds logs in on every protocol, ${beside}`, async (t) => {
     const root = await serve(t, { ...locked, ...options })
@@ -96,7 +99,7 @@ for (const [beside, options] of [
     }
   })
 
-test('the HTTP token counts as anonymous on client routes, also beside a provider', async (t) => {
+test('the HTTP token logs in as anonymous on client routes, even with an authentication provider', async (t) => {
   const authCommand = `while read -r line; do echo '{"allowed":false}'; done`
   for (const options of [{}, { authCommand }]) {
     const server = await serve(t, { httpToken: 'watch', ...options })
@@ -110,7 +113,7 @@ test('the HTTP token counts as anonymous on client routes, also beside a provide
   }
 })
 
-test('a provider gets the client id, also in a renewal, and its answer is cached for that id only', async (t) => {
+test('an authentication provider gets the client id, also in a renewal, and its answer is cached for that id only', async (t) => {
   const authCommand = `while read -r line; do case "$line" in
     *'"clientId":"good"'*) echo '{"allowed":true}';; *) echo '{"allowed":false}';; esac; done`
   const server = await serve(t, { authCommand })
@@ -183,7 +186,7 @@ test('wrong operator and HTTP tokens, and TLS at a plain port, are logged', asyn
   t.like(await logged('protocol-error', 1), [{ protocol: 'tls', address: '127.0.0.1' }])
 })
 
-test('a new HTTP token ends the streams of the old one, and no others', async (t) => {
+test('replacing the HTTP token closes the streams opened with the old token, and no others', async (t) => {
   const server = await serve(t, { httpToken: 'old' })
   const url = `http://127.0.0.1:${server.port}/events`
   const [withToken, without] = await Promise.all([fetch(`${url}?access_token=old`), fetch(url)])
@@ -205,7 +208,7 @@ test("the password in a provider's URL is not shown", async (t) => {
   }
 })
 
-test('a restored password works at once, although its repeats were throttled', async (t) => {
+test('a password works as soon as an operator sets it, even if failed logins with it were being throttled', async (t) => {
   const server = await serve(t, { ...locked, maxFailedLogins: 3 })
   await addUser(t, server)
   const logIn = (): Promise<number> => statusOf(server, '/publish', `Basic ${btoa('ann:old')}`)

@@ -96,7 +96,7 @@ test('entries from the parent are appended to the log and removed from the outbo
   t.is(fixture.terms.highest, 4)
 })
 
-test('a LOG that leaves a gap, or begins before index 1, is rejected', (t) => {
+test('a child rejects replicated entries that leave a gap in its log, or begin before index 1', (t) => {
   const fixture = new Fixture()
   t.throws(() => fixture.receive(2, ['a1']), { instanceOf: RangeError })
   t.throws(() => fixture.receive(0, ['a1']), { instanceOf: RangeError })
@@ -120,28 +120,28 @@ test('a conflicting entry of another term truncates the log, and the removed ent
   t.deepEqual([fixture.log.last, fixture.log.lastNumber(asPublisherId('b'))], [2, 1])
 })
 
-test('in an idle cluster, an empty LOG truncates a stale tail', (t) => {
+test("in an idle cluster, a replication message without entries truncates a child's stale log tail", (t) => {
   const fixture = new Fixture()
   fixture.receive(1, ['a1', 'a2'])
   fixture.receive(2, [], { cut: true })
   t.deepEqual([fixture.truncations, fixture.again, fixture.log.last], [[1], ['a2'], 1])
 })
 
-test('a LOG that would replace already dropped entries is rejected', (t) => {
+test('a child rejects replicated entries that would replace entries that it has already compacted away', (t) => {
   const fixture = new Fixture()
   fixture.receive(1, ['a1', 'a2'])
   fixture.log.dropTo(2)
   t.throws(() => fixture.receive(2, ['b1'], {}, 2), { message: /all servers had applied/ })
 })
 
-test('a LOG is rejected while a snapshot is expected', (t) => {
+test('a child rejects replicated entries while it is waiting for a snapshot', (t) => {
   const fixture = new Fixture()
   fixture.isSnapshotDue = true
   t.throws(() => fixture.receive(1, ['a1']), { instanceOf: RangeError })
   t.is(fixture.log.last, 0)
 })
 
-test('an acknowledgement is sent once per turn, after its entries are on disk', (t) => {
+test('a child acknowledges entries once per event-loop turn, after they are on disk', (t) => {
   const fixture = new Fixture()
   fixture.receive(1, ['a1'], { ack: true })
   fixture.receive(2, ['a2'], { ack: true })
@@ -174,7 +174,7 @@ test('an acknowledgement pending for the previous parent is not sent to the new 
   t.deepEqual(fixture.acks(), [])
 })
 
-test('queued messages are reported as replaced if different messages were logged under their numbers', (t) => {
+test('queued messages are reported as replaced if different messages were logged under their sequence numbers', (t) => {
   const fixture = new Fixture()
   fixture.isReplaced = true
   for (const n of [1, 2])
@@ -197,7 +197,7 @@ test('queued entries are removed once the log declares their sequence numbers sk
   t.deepEqual(namesIn(fixture.queue.all()), ['b4'])
 })
 
-test("a LOG message's cluster-wide applied index, request for immediate reports and batch receipt each reach their component", (t) => {
+test('a child processes the fields piggybacked on a replication message: cluster-wide applied index, report request and batch acknowledgement', (t) => {
   const fixture = new Fixture()
   fixture.receive(1, ['a1', 'a2'], { everywhere: 1, prompt: true, held: 4 })
   t.deepEqual(fixture.held, [4])

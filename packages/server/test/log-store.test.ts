@@ -46,7 +46,7 @@ function appended(number: number, from: number, count: number): StoreChange {
 }
 
 for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as const]) {
-  test(`${name}: serves exactly the log that its changes add up to`, async (t) => {
+  test(`the ${name} log store returns exactly the log that results from the changes written to it`, async (t) => {
     for (const [seed, all] of fc.sample(turns, { numRuns: 15, seed: 27 }).entries()) {
       const subject = await open(t)
       const { store } = subject
@@ -78,7 +78,7 @@ for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as c
     }
   })
 
-  test(`${name}: any entry comes in a small block, also during a write`, async (t) => {
+  test(`the ${name} log store reads any entry by loading only a small block, even during a write`, async (t) => {
     const subject = await open(t)
     const { store } = subject
     await subject.write([appended(1, 1, 500)])

@@ -25,7 +25,7 @@ const sketched = (filter: string) => ({
   mayMatch: (sketch: TopicBloomFilter) => sketch.mayMatch(bloomKeysOf(filter)),
 })
 
-test('a stream skips up to its next message or an ACL change, also after drops and truncations', (t) => {
+test("the topic index finds a subscriber's next matching message or the next ACL change, also after compactions and truncations", (t) => {
   const share = fc.double({ min: 0, max: 1, noNaN: true })
   const query = fc.tuple(share, share, fc.nat(3_000))
   fc.assert(

@@ -36,7 +36,7 @@ function sample(): Log {
   return log
 }
 
-test('a log is described by its lineage', (t) => {
+test("a log reports its last index, the end of each term, and each publisher's last sequence number", (t) => {
   const log = sample()
   t.is(log.last, 5)
   t.deepEqual(log.lineage, [
@@ -76,7 +76,7 @@ test('a truncation returns the removed entries and rolls back their sequence num
   t.is(log.epochAt(3), asEpoch('3.c'))
 })
 
-test('dropped entries leave a baseline from which another log can continue', (t) => {
+test('a compacted log keeps a summary of its dropped entries (the baseline), from which another log can continue', (t) => {
   const log = sample()
   log.dropTo(3)
   t.is(log.base, 3)
@@ -102,7 +102,7 @@ test('dropped entries leave a baseline from which another log can continue', (t)
   t.is(other.lastTimestamp, 5)
 })
 
-test('a truncation never reaches into the dropped entries', (t) => {
+test('a truncation never goes below the oldest entry that the log still holds', (t) => {
   const log = sample()
   log.dropTo(3)
   t.is(countOf(log.truncateTo(1)), 2)
@@ -154,7 +154,7 @@ test('after any appends, truncations and drops, the log agrees with a plain list
   )
 })
 
-test('activity counts stay exact across drops, truncations and restarts from a baseline', (t) => {
+test("a log's message counts stay exact across compactions, truncations and restarts from a snapshot", (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.boolean(), { minLength: 1, maxLength: 60 }),
@@ -182,7 +182,7 @@ test('activity counts stay exact across drops, truncations and restarts from a b
   )
 })
 
-test('a few entries do not keep their large frame in memory', (t) => {
+test('a few small log entries do not keep the large network frame that they arrived in from being freed', (t) => {
   const log = new Log(platform)
   const small = { ...entry('1.a', 1, 'p', 1), body: bytes(1_000_000).fill(7, 500, 600).subarray(500, 600) }
   log.append(LogRun.of(small))

@@ -26,7 +26,7 @@ function nonceAt(server: InnerNode, link: LinkId): number {
 const infos = (server: InnerNode): string[] =>
   server.answers.map((answer) => String((answer as { info?: string }).info ?? answer.command))
 
-test('a request is forwarded to all branches but its origin, and is denied when all have denied', (t) => {
+test('a query for an unknown user is forwarded to all neighbours except its sender, and is denied once all have denied it', (t) => {
   const { node: server, parent, left, right } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 77, username: 'ann' })
   t.deepEqual(server.floodTo(left), [])
@@ -37,7 +37,7 @@ test('a request is forwarded to all branches but its origin, and is denied when 
   t.deepEqual(server.floodTo(left), [{ ...denial, nonce: 77 }])
 })
 
-test('a server that knows the name sends its salt, allows the right secret and denies any other', (t) => {
+test('a server that knows the queried user sends its salt, allows the right password and denies any other', (t) => {
   const { node: server, parent, left, right } = node()
   server.commitFromParent(ann)
   server.forgetSent()
@@ -54,7 +54,7 @@ test('a server that knows the name sends its salt, allows the right secret and d
   t.deepEqual([...server.floodTo(parent), ...server.floodTo(right)], [], 'the request is not forwarded')
 })
 
-test('an account that no server could have created is not offered, since the reply would be invalid', (t) => {
+test('a server does not answer a login query from a malformed account, since the reply would be invalid', (t) => {
   const { node: server, left, parent } = node()
   server.commitFromParent({ username: 'ann', salt: 'not hex', verifier: 'neither' })
   server.forgetSent()
@@ -63,7 +63,7 @@ test('an account that no server could have created is not offered, since the rep
   t.is(server.floodTo(parent)[0]?.type, 'LOGIN_REQUEST')
 })
 
-test('LOGIN_ALLOWED is relayed to the requester at once, and its account is cached on the way', (t) => {
+test('a server relays a positive answer to a login query at once, and caches the account', (t) => {
   const { node: server, parent, left, right } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
   const nonce = nonceAt(server, parent)
@@ -101,7 +101,7 @@ test('an account cached from another server never denies a login, and the log ov
   t.deepEqual(server.floodTo(left), [{ ...denial, nonce: 7, salts: ['beef'] }])
 })
 
-test('a branch that dies is not waited for, and one that joins is not asked', (t) => {
+test('a login query does not wait for a neighbour that dies, and is not sent to one that joins later', (t) => {
   const { node: server, parent, left, right } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 8, username: 'ann' })
   const nonce = nonceAt(server, parent)
@@ -113,7 +113,7 @@ test('a branch that dies is not waited for, and one that joins is not asked', (t
   t.deepEqual(server.floodTo(left), [{ ...denial, nonce: 8 }])
 })
 
-test('the request of a disconnected neighbour is forgotten and not answered', (t) => {
+test('the login query of a neighbour that has disconnected is discarded unanswered', (t) => {
   const { node: server, parent, left } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 9, username: 'ann' })
   const nonce = nonceAt(server, parent)
@@ -145,11 +145,11 @@ const forged: readonly (readonly [string, (server: ReturnType<typeof node>, nonc
       server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, salt: 'dead' }),
   ],
   [
-    'the branch that asked',
+    'the link of the neighbour that sent the query',
     ({ node: server, left }, nonce) => server.receive(left, { type: 'LOGIN_ALLOWED', nonce, ...ann }),
   ],
   [
-    'a branch that has denied',
+    'the link of a neighbour that has already denied it',
     ({ node: server, right }, nonce) => {
       server.receive(right, { ...denial, nonce })
       server.receive(right, { type: 'LOGIN_ALLOWED', nonce, ...ann })
@@ -158,7 +158,7 @@ const forged: readonly (readonly [string, (server: ReturnType<typeof node>, nonc
 ]
 
 for (const [title, forge] of forged)
-  test(`a LOGIN_ALLOWED is ignored if it comes with ${title}`, (t) => {
+  test(`a positive answer to a login query is ignored if it comes with ${title}`, (t) => {
     const tree = node()
     const { node: server, parent, left, right } = tree
     server.receive(left, { type: 'LOGIN_REQUEST', nonce: 10, ...ann })
@@ -170,14 +170,14 @@ for (const [title, forge] of forged)
     t.is(server.floodTo(left)[0]?.type, 'LOGIN_ALLOWED', 'the genuine answer still counts')
   })
 
-test('a LOGIN_ALLOWED in reply to a request for the salt, which checks no secret, admits no client', (t) => {
+test('a positive answer (LOGIN_ALLOWED) to a query that only asked for the salt admits no client', (t) => {
   const { node: server, parent } = node()
   server.logIn('ann', 'right')
   server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
   t.deepEqual(server.answers, [])
 })
 
-test('a replayed LOGIN_ALLOWED admits no client', (t) => {
+test('a replayed positive answer to a login query admits no client', (t) => {
   const { node: server, parent, left, right } = node()
   server.logIn('ann', 'wrong')
   const first = nonceAt(server, parent)
@@ -192,7 +192,7 @@ test('a replayed LOGIN_ALLOWED admits no client', (t) => {
   t.deepEqual(infos(server), ['wrong secret for ann'])
 })
 
-test('a request from a server that is not a neighbour in the tree is refused', (t) => {
+test('a login query from a server that is not a neighbour in the tree is refused', (t) => {
   const server = new InnerNode()
   const unauthenticated = asLinkId(100)
   server.turn({ type: 'link-accepted', link: unauthenticated, remoteHost: 'x' })
@@ -208,7 +208,7 @@ test('a request from a server that is not a neighbour in the tree is refused', (
   t.deepEqual(server.floodTo(lost), [])
 })
 
-test('a flood of requests from one branch is refused, and those of other branches are not', (t) => {
+test('excessive login queries from one neighbour are refused, and those of other neighbours are not', (t) => {
   const { node: server, left, right, parent } = node()
   for (let nonce = 0; nonce < 2_000; nonce++)
     server.receive(left, { type: 'LOGIN_REQUEST', nonce, username: `u${nonce}` })
@@ -234,7 +234,7 @@ function answer(
     if (request.type === 'LOGIN_REQUEST') server.receive(link, how(request))
 }
 
-test('the first branch that knows the credentials admits a client, whatever the state of the log', (t) => {
+test('a client is admitted as soon as one neighbour confirms its credentials, whatever the state of the log', (t) => {
   const { node: server, right } = node()
   server.logIn('ann', 'right')
   answer(server, right, ({ nonce }) => ({ ...denial, nonce, salts: [salt] }))
@@ -246,7 +246,7 @@ test('the first branch that knows the credentials admits a client, whatever the 
   t.like(server.answers.at(-1), { command: 'LOGIN_SUCCESS', info: 'logged in as user ann' })
 })
 
-test('an orphan admits a user that its child knows, and denies no user before the log has decided', (t) => {
+test('a server that has lost its parent admits a user that its child knows, and denies no user until it can check the log', (t) => {
   const { node: server, parent, left, right } = node()
   server.loseLink(parent)
   server.forgetSent()
@@ -264,7 +264,7 @@ test('an orphan admits a user that its child knows, and denies no user before th
   t.regex(infos(server).at(-1)!, /^not decided/)
 })
 
-test('"not registered" needs the agreement of the log and of every branch', (t) => {
+test('a login fails as "not registered" only if neither the log nor any neighbouring server knows the user', (t) => {
   for (const order of ['log first', 'branches first'] as const) {
     const { node: server, parent, left, right } = node()
     server.logIn('ann', 'right')
@@ -284,7 +284,7 @@ test('"not registered" needs the agreement of the log and of every branch', (t) 
   }
 })
 
-test('a busy branch does not count as a denial', (t) => {
+test('a neighbour that is too busy to answer a login query does not count as denying it', (t) => {
   const { node: server, parent, left, right } = node()
   server.logIn('ann', 'right')
   for (const link of [parent, left]) answer(server, link, ({ nonce }) => ({ ...denial, nonce }))
@@ -293,7 +293,7 @@ test('a busy branch does not count as a denial', (t) => {
   t.deepEqual(infos(server), ['not decided: too many logins at once, try again'])
 })
 
-test('a name that two trees have registered: the secret is tried with every salt that is offered', (t) => {
+test("if both sides of a partition registered a username, the password is tried with each registration's salt", (t) => {
   const { node: server, parent, left, right } = node()
   server.logIn('ann', 'right')
   server.floodTo(parent)
@@ -320,7 +320,7 @@ test('a registration that disappears between the salt lookup and the hash check 
   t.deepEqual(infos(server), ['not decided: the cluster is recovering from a failure, try again'])
 })
 
-test('a hash that completes after the client has left, or the log has decided, is ignored', (t) => {
+test('a password hash is ignored if it completes after the client has left, or after the login was decided from the log', (t) => {
   const { node: server, parent, left } = node()
   server.hashes = 'wait'
   server.logIn('ann', 'right')

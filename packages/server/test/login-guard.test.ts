@@ -81,7 +81,7 @@ class Guarded {
   }
 }
 
-test('after too many failures an address waits, and is told how long; others do not', (t) => {
+test('after too many failed logins, an IP address is throttled and told how long to wait, and other addresses are not', (t) => {
   const guarded = new Guarded()
   for (let i = 0; i < 10; i++) t.is(guarded.logIn(host, false), 'wrong secret for ann')
   t.regex(
@@ -128,7 +128,7 @@ test('an address with failures under many usernames can still log in with correc
   t.is(guarded.logIn(otherHost, true), 'logged in as user ann')
 })
 
-test('at a trusted address each name has its own limit, and the address has none', (t) => {
+test('at a trusted IP address, failed logins are limited per username but not for the address as a whole', (t) => {
   const guarded = new Guarded()
   const names = Array.from({ length: 11 }, (_, i) => `guest${i}`)
   for (const name of [...names, 'bob']) guarded.register(name)

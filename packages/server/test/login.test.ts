@@ -287,7 +287,7 @@ test('a login fails if no server has capacity', (t) => {
   t.is(client.member, undefined)
 })
 
-test('a redirected plain client first gets a login success; a client that asked for features does not', (t) => {
+test('a client without protocol extensions gets a login success before its redirect, and other clients do not', (t) => {
   for (const [fields, told] of [
     [{}, ['LOGIN_SUCCESS']],
     [{ features: ['resume'] }, []],
@@ -317,7 +317,7 @@ test("a login is refused as overloaded while the server's outbound queue is full
   ])
 })
 
-test('a login is refused if the log gives its name to another account before ordering it', (t) => {
+test('a login is refused if its username passes to another account before the login is logged', (t) => {
   const fixture = new Fixture()
   fixture.begin(ann)
   fixture.credentials!.right(proof)
@@ -387,7 +387,7 @@ function withLog(options: FixtureOptions = {}): Fixture {
   return fixture
 }
 
-test('a client that presents a position resumes after it, once this server has reached it', (t) => {
+test('a client that presents a log position resumes after it, once this server has reached it', (t) => {
   const fixture = withLog()
   const seen = resume('ann', [[term(1), 1]])
   fixture.numbers.set(seen.publisher, 6)
@@ -444,7 +444,7 @@ test('a client with a session but no position resumes after its last confirmatio
   ])
 })
 
-test('a confirmation is capped at the index that this server has applied', (t) => {
+test("a resuming client's confirmed log position is capped at the index that this server has applied", (t) => {
   const fixture = withLog()
   const seen = resume('anonymous')
   fixture.cursors.set(seen.publisher, 3)
@@ -466,7 +466,7 @@ test('a session that was given to another user is refused', (t) => {
   }
 })
 
-test('a session is taken from another local connection before the new client is announced', (t) => {
+test('resuming a session closes its previous local connection before the new login is logged', (t) => {
   const fixture = withLog()
   fixture.holder = clientState(7)
   fixture.hasSlot = false
@@ -482,7 +482,7 @@ test('a session is taken from another local connection before the new client is 
   t.deepEqual(fixture.calls, ['end 7', 'ann comes'])
 })
 
-test('a connection that takes the session while the login waits for the log is closed too', (t) => {
+test('a resuming login also closes a connection that took over the session while the login was waiting for the log', (t) => {
   const fixture = withLog()
   fixture.begin({ username: 'anonymous', features: ['resume'], resume: resume('anonymous', [[term(1), 1]]) })
   t.deepEqual(fixture.calls, [])
@@ -491,7 +491,7 @@ test('a connection that takes the session while the login waits for the log is c
   t.deepEqual(fixture.calls.slice(0, 2), ['end 7', 'bind the session'])
 })
 
-test('a session held at another server is resumed with its message ids while that holder still publishes', (t) => {
+test('a client can resume a session under its own publisher id while another client still publishes in it at another server', (t) => {
   const fixture = withLog()
   const seen = resume('ann', [[term(1), 2]])
   const client = fixture.begin({ ...ann, features: ['ack', 'resume'], resume: seen, holder: 'laptop' })
@@ -518,7 +518,7 @@ test('a client with a session cannot become another user', (t) => {
   t.is(client.member?.username, 'anonymous')
 })
 
-test('a repeated login as the same user keeps its position and is not announced', (t) => {
+test('a repeated login as the same user keeps its log position, and logs no new login entry', (t) => {
   const fixture = withLog()
   const client = fixture.begin({ username: 'anonymous', features: ['ack'] })
   fixture.caughtUp!()
@@ -529,7 +529,7 @@ test('a repeated login as the same user keeps its position and is not announced'
   t.deepEqual(fixture.calls, [])
 })
 
-test('a client from another machine makes a server with a loopback name warn, once', (t) => {
+test('a server that advertises a loopback host name warns once when a client from another machine logs in', (t) => {
   const fromElsewhere = (id: number): ClientState => ({ ...clientState(id), reachedAt: 'jwp.lan' })
   const warnings = (host: string, ...clients: ClientState[]): string[] => {
     const fixture = new Fixture({ self: { ...address('me'), host } })

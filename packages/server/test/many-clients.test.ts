@@ -5,7 +5,7 @@ import { LoneCore } from './support/lone-core.js'
 
 const count = 1_100
 
-test('a graceful shutdown closes its clients over several turns, and stops after the last', (t) => {
+test('a graceful shutdown closes many clients over several event-loop turns, and stops after the last', (t) => {
   const lone = new LoneCore()
   for (let k = 0; k < count; k++) lone.connect()
   const turns: string[][] = []

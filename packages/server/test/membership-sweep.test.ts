@@ -105,7 +105,7 @@ class Fixture {
   }
 }
 
-test('a server that no roll call answer lists is declared gone, with its users', (t) => {
+test('the root declares a server and its users gone if no answer to its poll of live servers (roll call) lists it', (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.lose(up)

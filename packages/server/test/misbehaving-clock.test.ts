@@ -41,7 +41,7 @@ for (const [what, wrong] of [
   ['NaN', () => ({ start: Number.NaN })],
   ['a range beyond the safe integers', () => ({ start: Number.MAX_SAFE_INTEGER })],
 ] as const) {
-  test(`if the clock grants ${what}, the root uses hybrid time and timestamps still increase`, (t) => {
+  test(`if the clock grants ${what}, the root falls back to its local (hybrid) time and timestamps still increase`, (t) => {
     const { server, asked } = askingRoot()
     const right = { start: asked.atLeast + 1, count: asked.count }
     server.turn({ type: 'clock-granted', nonce: asked.nonce, ...right, ...wrong(asked) })

@@ -28,7 +28,7 @@ class Fixture {
   }
 }
 
-test('a redirected client that arrives in time is not reported', (t) => {
+test('a redirected client that arrives at another server in time is not declared gone', (t) => {
   const fixture = new Fixture()
   fixture.moves.now('ann', [x, 1])
   t.is(fixture.moves.nextDeadlineMs(), 1_000)
@@ -38,7 +38,7 @@ test('a redirected client that arrives in time is not reported', (t) => {
   t.deepEqual(fixture.at(5_000), [])
 })
 
-test('overdue clients are reported, grouped by the server that redirected them', (t) => {
+test('redirected clients that do not arrive in time are declared gone, grouped by the server that redirected them', (t) => {
   const fixture = new Fixture()
   fixture.moves.now('ann', [x, 1])
   fixture.moves.now('bob', [y, 7])
@@ -58,7 +58,7 @@ test('overdue clients are reported, grouped by the server that redirected them',
   t.is(fixture.moves.nextDeadlineMs(), 1_500)
 })
 
-test('one entry lists a bounded number of connections', (t) => {
+test('a log entry that declares redirected clients gone lists at most 1,000 connections', (t) => {
   const fixture = new Fixture()
   for (let number = 0; number < 2_500; number++) fixture.moves.now(`user${number}`, [x, number])
   t.deepEqual(
@@ -67,7 +67,7 @@ test('one entry lists a bounded number of connections', (t) => {
   )
 })
 
-test('a report that is lost is repeated', (t) => {
+test('the root declares a redirected client gone again if its first log entry was lost', (t) => {
   const fixture = new Fixture()
   fixture.moves.now('ann', [x, 1])
   t.is(fixture.at(1_000).length, 1)
@@ -75,7 +75,7 @@ test('a report that is lost is repeated', (t) => {
   t.is(fixture.at(2_000).length, 1)
 })
 
-test('a second redirect restarts the deadline, and a duplicate of the first does not', (t) => {
+test("a second redirect restarts a client's deadline for arriving, and a duplicate of the first does not", (t) => {
   const fixture = new Fixture()
   fixture.moves.now('ann', [x, 1])
   fixture.at(800)
@@ -85,7 +85,7 @@ test('a second redirect restarts the deadline, and a duplicate of the first does
   t.is(fixture.moves.nextDeadlineMs(), 1_800)
 })
 
-test('only the root reports overdue clients, and a new root keeps their deadlines', (t) => {
+test('only the root declares overdue redirected clients gone, and a new root keeps their deadlines', (t) => {
   const fixture = new Fixture()
   fixture.role.isRoot = false
   fixture.moves.now('ann', [x, 1])

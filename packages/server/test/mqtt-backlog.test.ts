@@ -47,7 +47,7 @@ test('QoS 1 beyond the quota ends the session, and the operator sees why', (t) =
   t.deepEqual(resume(), { isPresent: false, texts: [] })
 })
 
-test('QoS 0 does not overflow the group of a shared subscription, and QoS 1 does', (t) => {
+test("QoS 0 messages do not overflow a shared subscription's backlog, and QoS 1 messages do", (t) => {
   for (const qos of [0, 1] as const) {
     const s = new HistoryCore({ backlogBytes: 20_000 })
     const resume = s.offlineSession('$share/g/dev/#')

@@ -42,7 +42,7 @@ function publishFrom(random: Random, version: 4 | 5): IPublishPacket {
   }
 }
 
-test('PUBLISH survives decoding in any pieces and encoding, as mqtt-packet reads it', (t) => {
+test('a PUBLISH that is decoded in any chunking and encoded again is unchanged, according to mqtt-packet', (t) => {
   const random = new Random(1)
   for (let round = 0; round < 200; round++) {
     const version = random.pick([4, 5] as const)
@@ -66,7 +66,7 @@ test('PUBLISH survives decoding in any pieces and encoding, as mqtt-packet reads
   }
 })
 
-test('damaged input never throws, and nothing follows a violation', (t) => {
+test('the MQTT decoder never throws on corrupt input, and returns no packet after a protocol violation', (t) => {
   const random = new Random(2)
   let violations = 0
   for (let round = 0; round < 3_000; round++) {
@@ -91,7 +91,7 @@ test('damaged input never throws, and nothing follows a violation', (t) => {
   t.true(violations > 500)
 })
 
-test("each violation has the specification's reason", (t) => {
+test('each MQTT protocol violation gets the reason code that the specification prescribes', (t) => {
   const { malformed, protocolError, tooLarge, badTopic, badTopicAlias } = mqtt.reasons
   const cases = [
     ['30ffffffff01', malformed],

@@ -4,7 +4,7 @@ import { asClientId, asSessionToken } from '@jwp/protocol'
 import { connectPacket, range } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
 
-test('a turn applies and accepts only a part of many connections, and the next turns the rest', (t) => {
+test('thousands of simultaneous MQTT connections are accepted in batches, over several event-loop turns', (t) => {
   const lone = new LoneCore()
   const clients = range(1, 2_001).map(asClientId)
   for (const client of clients) {

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { LoginQueue, type QueuedLogin } from '#dist/core/protocols/mqtt/login-queue.js'
 
-test('logins start in order, addresses take turns, and one that has left never starts', (t) => {
+test('queued logins start in order, alternating between IP addresses, and that of a disconnected client never starts', (t) => {
   const queue = new LoginQueue()
   const started: QueuedLogin[] = []
   const add = (address: string, count: number) =>

@@ -167,7 +167,7 @@ test('new subscription options do not apply to the existing backlog', (t) => {
   t.deepEqual(connect(s, {}, subscribe(2), subscribe(2, { filter: 'u', identifier: 2 })).send(), ['b q1 #1'])
 })
 
-test('a filter keeps up to 64 replaced subscriptions for its backlog, after which lowering its QoS is refused', (t) => {
+test('after a filter is resubscribed more than 64 times with messages unacknowledged, lowering its QoS is refused until they are acknowledged', (t) => {
   const { s, say } = mqttFixture()
   const device = connect(s, {}, subscribe(1))
   for (const identifier of range(1, 70)) {
@@ -181,7 +181,7 @@ test('a filter keeps up to 64 replaced subscriptions for its backlog, after whic
   t.is(device.codes().at(-1), 0)
 })
 
-test('a QoS 2 resend that the retained store has no room for leaves a newer value in place', (t) => {
+test('a resent QoS 2 message that exceeds the retained quota does not remove a newer retained message', (t) => {
   const { s, say } = mqttFixture({ retainedBytes: 10_000 })
   const message = publish('old'.padEnd(5_000), 2, retain)
   connect(s, {}, message).close()
@@ -218,7 +218,7 @@ test('a $SYS subscriber with a full socket gets only the latest values afterward
   t.deepEqual([reader.send(), sample('3')], [[], ['3 q0']])
 })
 
-test('retained messages resume in their order, whether replaced, in flight or unsent', (t) => {
+test('after a reconnect, in-flight and unsent retained messages are delivered in their original order, even if one was replaced meanwhile', (t) => {
   const { s, say } = mqttFixture()
   say(publish('x', 2, { topic: 'r/x', ...retain }), publish('y', 1, { topic: 'r/y', ...retain }))
   const first = connect(s, { receiveMaximum: 2 }, subscribe(1))
@@ -281,7 +281,7 @@ test('a new shared subscription gets no messages of one that has ended, whenever
   t.deepEqual(next.send(), ['new q1'])
 })
 
-test('the packets of one write take effect in their order', (t) => {
+test('MQTT packets that arrive in one socket write take effect in order', (t) => {
   const { s, say } = mqttFixture()
   say(publish('old', 1, retain))
   const packets = [

@@ -54,7 +54,7 @@ function projection() {
   }
 }
 
-test("a dead server's late QoS 2 message is discarded if the client has resent it, and delivered otherwise", (t) => {
+test('a QoS 2 message that arrives late from a dead server is discarded if the client has resent it, and delivered otherwise', (t) => {
   const { connect, receive, log } = projection()
   connect(1)
   connect(2)
@@ -123,7 +123,7 @@ function sender(
   return { sending, deliver }
 }
 
-test('QoS 2 waits for the log at each step, and resumes from the logged progress', (t) => {
+test('each step of a QoS 2 delivery waits until the previous one is logged, and a reconnect resumes from the logged step', (t) => {
   const { sending, deliver } = sender()
   t.like(
     deliver(2, 11, 12, 13),
@@ -156,7 +156,7 @@ test("a session's logged position stays before an unacknowledged message, and a 
   t.is(sending.progress(13, false).mark, 12)
 })
 
-test('below feature level 6, QoS 1 continues past an unacknowledged message, and progress still lists completed QoS 2', (t) => {
+test('below feature level 6, QoS 1 delivery continues past an unacknowledged message, and completed QoS 2 deliveries are still logged', (t) => {
   const { sending, deliver } = sender()
   deliver(1, 1)
   const { id } = deliver(2, 2)[0]!

@@ -71,7 +71,7 @@ for (const [withheld, qos, resent] of [
       }
     })
 
-test('subscriptions that change behind an unacknowledged message do not accumulate', (t) => {
+test('a session does not accumulate old subscription versions while an earlier message is unacknowledged', (t) => {
   const { s, say } = mqttFixture()
   const device = connect(s, {}, subscribe(1))
   say(publish('stuck'))
@@ -89,7 +89,7 @@ test('subscriptions that change behind an unacknowledged message do not accumula
 const shared = '$share/g/t'
 
 for (const filter of ['t', shared])
-  test(`a subscriber of ${filter} whose window stays full is logged once per stall`, (t) => {
+  test(`the server warns once per stall about a subscriber of ${filter} whose Receive Maximum stays exhausted`, (t) => {
     const { s, say } = mqttFixture()
     const device = connect(s, { receiveMaximum: 2 }, subscribe(1, { filter }))
     say(publish('a'))
@@ -143,7 +143,7 @@ function workers() {
 
 for (const acknowledges of [true, false])
   for (const end of [[disconnect], []])
-    test(`after UNSUBSCRIBE a worker keeps its jobs in flight: ${acknowledges ? 'done' : 'left open'}, ${end.length} DISCONNECT`, (t) => {
+    test(`after UNSUBSCRIBE, a shared subscriber keeps its in-flight messages: ${acknowledges ? 'acknowledged' : 'unacknowledged'}, ${end.length} DISCONNECT`, (t) => {
       const { s, say, worker, join } = workers()
       const other = join()
       worker.send(unsubscribe(shared), unsubscribe(shared))

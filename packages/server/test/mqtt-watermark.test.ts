@@ -58,7 +58,7 @@ test('sessions that acknowledge promptly share one logged position, and get no d
   t.deepEqual([resumed(next, 2), resumed(next, 3)], [[], ['second q1']])
 })
 
-test('the shared delivery position advances past a slow session, which keeps its unacknowledged message', (t) => {
+test('the delivery position that a server logs for all its MQTT sessions passes a slow one, which keeps its unacknowledged message', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -71,7 +71,7 @@ test('the shared delivery position advances past a slow session, which keeps its
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['first q1'], []])
 })
 
-test('the shared delivery position waits if many sessions are slow, and a faster one logs its own progress', (t) => {
+test('the delivery position that a server logs for all its MQTT sessions waits if many are slow, and a faster one logs its own', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -97,7 +97,7 @@ test('logging an acknowledgement waits one check interval for slower sessions, b
   t.deepEqual(loggedIfOthersAre(false), ['progress'])
 })
 
-test('the shared delivery position skips no message of a session that has gone offline', (t) => {
+test('the delivery position that a server logs for all its MQTT sessions skips no message of one that has gone offline', (t) => {
   const { s, say, devices } = fleet(2)
   devices[0]!.close()
   say(command(0, 'missed'), command(1, 'seen'))
@@ -115,7 +115,7 @@ test('the history keeps the unacknowledged message of a session that is behind t
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['open q1'], []])
 })
 
-test('resumed sessions switch to the shared delivery position in batches of 500', (t) => {
+test("resumed MQTT sessions switch from their own logged delivery position to their server's shared one in batches of 500", (t) => {
   const { s, say, devices } = fleet(600)
   for (const device of devices) device.close()
   for (const k of range(0, 600)) connect(s, { clientId: `d${k}` })

@@ -60,7 +60,7 @@ function answerIn(effects: readonly ServerEffect[]): ServerMessage | undefined {
   return sent?.type === 'send' ? sent.message : undefined
 }
 
-test('a server accepts offered clients up to half the load difference, counting the slots already reserved', (t) => {
+test('a server that is asked to take over clients accepts up to half the load difference, counting slots already reserved', (t) => {
   const server = new OfferTarget()
   t.deepEqual(server.offer(10, 3), { type: 'OFFER_RESULT', count: 3, clients: 3 })
   t.deepEqual(server.offer(10, 100), { type: 'OFFER_RESULT', count: 3, clients: 6 })
@@ -77,25 +77,25 @@ test('a client with a reserved slot is counted once when it arrives, and no long
   t.is(server.core.inspect().loads().totals.clients, 1)
 })
 
-test('the number of promised slots is bounded, whatever load an offer claims', (t) => {
+test('the number of slots reserved for redirected clients is bounded, whatever load the other server claims', (t) => {
   const server = new OfferTarget()
   for (let i = 0; i < 50; i++) server.offer(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)
   t.is(server.core.inspect().loads().totals.clients, 1_000)
 })
 
-test('an orphan, or a server with balancing disabled, accepts no offered clients', (t) => {
+test('a server that is looking for a parent, or has balancing disabled, takes over no clients from other servers', (t) => {
   const remote = { name: 'r', host: 'r', port: 1, secret: 'r' } as CoreSettings['remote'] & object
   t.like(new OfferTarget({ remote }).offer(10, 3), { count: 0 })
   t.like(new OfferTarget({ balance: false }).offer(10, 3), { count: 0 })
 })
 
-test('an offer with a wrong secret gets only an authentication failure', (t) => {
+test('a load-balancing request with a wrong secret gets only an authentication failure', (t) => {
   const server = new OfferTarget()
   t.deepEqual(server.offer(10, 3, 'guess'), { type: 'AUTHENTICATION_FAIL', info: 'wrong secret' })
   t.is(server.core.inspect().loads().totals.clients, 0)
 })
 
-test('an unsolicited OFFER_RESULT closes the link and moves no client', (t) => {
+test('an unsolicited answer to a load-balancing request closes the link and moves no client', (t) => {
   const server = new OfferTarget()
   for (let i = 1; i <= 5; i++) server.join(i)
   server.pass(5_000)
@@ -160,7 +160,7 @@ class Joined extends OfferTarget {
   }
 }
 
-test('a newly joined server accepts no offered clients until it has caught up with the log', (t) => {
+test('a newly joined server takes over no clients from other servers until it has caught up with the log', (t) => {
   const server = new Joined()
   t.is(server.core.status().role, 'child')
   server.logs(1)

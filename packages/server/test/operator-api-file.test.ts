@@ -45,7 +45,7 @@ test('the OpenAPI file has exactly the paths and methods that the server routes'
   t.deepEqual(operations.map(({ name }) => name).sort(), served.sort())
 })
 
-test('the OpenAPI file allows an operator pass on exactly the routes for pages', (t) => {
+test("the OpenAPI file allows the live page's credential (operator pass) on exactly the routes that accept it", (t) => {
   const opened = operations.filter(
     ({ path, security }) => !path.startsWith('/tree/') && security?.some((each) => 'operatorPass' in each),
   )

@@ -26,7 +26,7 @@ test('at least 13 server options map to core options', (t) => {
 })
 
 for (const [name, option] of forCore) {
-  test(`${name} reaches the core as ${option.core}`, (t) => {
+  test(`the server option ${name} is passed to the core as ${option.core}`, (t) => {
     const [section, field] = option.core!.split('.') as [string, string]
     const inCore = (told: object): unknown => {
       const core = coreOptionsOf({ listenPort: 0, ...told }, found) as unknown as Record<string, object>

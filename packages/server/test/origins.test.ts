@@ -34,7 +34,7 @@ function childOf({ term, origins }: Server, founder: string, time: { nowMs: numb
 }
 
 for (const name of ['first', 'restarted'])
-  test(`a newer log founded with a slow wall clock ranks below that of the ${name} server, also at their children`, (t) => {
+  test(`the ${name} server's log outranks an unrelated, newer log that a slow wall clock makes look older, and their children agree`, (t) => {
     const time = { nowMs: 0 }
     const real = server(name, 'first', time)
     real.origins.becameRoot()
@@ -46,7 +46,7 @@ for (const name of ['first', 'restarted'])
       for (const b of [emptied, childOf(emptied, 'emptied', time)]) t.deepEqual(ranks(a, b), ['we', 'they'])
   })
 
-test('a log that was just read from disk does not count as young', (t) => {
+test("a just-restarted server's log from disk still outranks an unrelated log that was started later", (t) => {
   const time = { nowMs: 0 }
   const younger = server('second', 'second', time)
   younger.origins.becameRoot()
@@ -54,7 +54,7 @@ test('a log that was just read from disk does not count as young', (t) => {
   t.deepEqual(ranks(server('restarted', 'emptied', time), younger), ['we', 'they'])
 })
 
-test('the join request of an older release is ranked by its first term', (t) => {
+test("a joining server of an older release, which sends no log age, is ranked by its log's first term", (t) => {
   const lineage = [
     [asEpoch('1.emptied#1'), 5],
     [asEpoch('2.b#1'), 9],

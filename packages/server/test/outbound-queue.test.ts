@@ -19,7 +19,7 @@ function queueWith(...entries: readonly PendingEntry[]): OutboundQueue {
   return queue
 }
 
-test('the queue merges consecutive short runs, and does not copy long ones', (t) => {
+test('the outbound queue merges small consecutive groups of entries into one buffer, and does not copy large ones', (t) => {
   const queue = new OutboundQueue()
   const run = (n: number, bytes: number): EntryRun =>
     EntryRun.of({ ...pending('a', n), body: new Uint8Array(bytes).fill(n) })
@@ -39,7 +39,7 @@ test('the queue merges consecutive short runs, and does not copy long ones', (t)
   t.is(queue.bytes, 20_060)
 })
 
-test('a merged run keeps the retain flag of each entry', (t) => {
+test('entries that the outbound queue merges into one buffer keep their own retain flags', (t) => {
   const said = (n: number, retain?: 'keep' | 'clear') => ({ ...pending('a', n), topic: 'lamp', retain })
   const queue = queueWith(said(1, 'keep'), said(2), said(3), said(4, 'clear'))
   const published = queue.takePublished()
@@ -54,7 +54,7 @@ test('a merged run keeps the retain flag of each entry', (t) => {
   )
 })
 
-test('entries published in a turn count immediately, and are taken as one run per publisher', (t) => {
+test("published entries count towards the queue's size immediately, and are taken as one group (run) per publisher", (t) => {
   const queue = queueWith(pending('a', 1), pending('b', 1), pending('a', 2))
   t.is(queue.size, 3)
   t.is(queue.bytes, 6)
@@ -82,7 +82,7 @@ test('a sequence number that is already queued is not published again, in the sa
   t.is(queue.size, 2)
 })
 
-test('a different entry kind or a gap in sequence numbers starts a new run', (t) => {
+test('a different entry kind or a gap in sequence numbers starts a new group of entries (run) in the queue', (t) => {
   const queue = queueWith(
     pending('a', 1),
     { ...pending('a', 2), kind: 'barrier' },
@@ -102,7 +102,7 @@ test('a different entry kind or a gap in sequence numbers starts a new run', (t)
   t.deepEqual(namesIn(queue.all()), ['a1', 'a2', 'a3', 'a6', 'a7'])
 })
 
-test("a lookup during a turn sees that turn's entries, and publishing can continue afterwards", (t) => {
+test('a queue lookup sees entries published in the same event-loop turn, and publishing can continue afterwards', (t) => {
   for (const look of [
     (queue: OutboundQueue) => queue.get(a, 1)?.n === 1,
     (queue: OutboundQueue) => queue.lowest(a) === 1,
@@ -129,7 +129,7 @@ test('an entry can be removed from the queue in the turn in which it was publish
   t.is(queue.bytes, 2)
 })
 
-test('the queue journal records a run when it is closed, and never a run restored from disk', (t) => {
+test("the queue's journal records published entries once they have been grouped, and never entries restored from disk", (t) => {
   const queue = new OutboundQueue()
   queue.journal = new QueueJournal()
   queue.restored(runOf(a, 1, 2))

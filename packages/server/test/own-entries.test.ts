@@ -42,7 +42,7 @@ class Fixture {
   }
 }
 
-test('each callback runs once, when its own entry is applied', (t) => {
+test('the callback for an entry that the server itself published runs once, when that entry is applied', (t) => {
   const fixture = new Fixture()
   fixture.used.add(2)
   t.deepEqual([fixture.publishNamed('a'), fixture.publishNamed('b')], [1, 3])
@@ -52,7 +52,7 @@ test('each callback runs once, when its own entry is applied', (t) => {
   t.deepEqual(fixture.applied, ['b at 8'])
 })
 
-test("if the log skips this server's sequence numbers, their callbacks run and the server announces its users again", (t) => {
+test("if the log declares this server's own entries lost, their callbacks run and the server announces its users again", (t) => {
   const fixture = new Fixture()
   for (const name of ['a', 'b', 'c']) fixture.publishNamed(name)
   fixture.applySkip([['somebody', 9]], 4)

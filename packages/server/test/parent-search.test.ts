@@ -217,7 +217,7 @@ test('a successor of the lost root joins the first willing server, while a deepe
   t.deepEqual(below.acceptedBy, ['root'])
 })
 
-test('in strict mode, an overestimated latency does not keep a child of the lost root from its new root for a whole poll', (t) => {
+test('in strict mode, a child of the lost root joins the new root without waiting out a poll timeout inflated by overestimated latency', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.links.slowestLatencyMs = () => 50
   Object.assign(fixture.search['needs'], {
@@ -293,7 +293,7 @@ test('a successor of the lost root takes over only after two polls with the same
   t.is(fixture.search.nextDeadlineMs(), undefined)
 })
 
-test('a different result in the second poll causes a third poll', (t) => {
+test('a server polls the others a third time before becoming root if its second poll differs from the first', (t) => {
   const fixture = new Fixture()
   fixture.begin(['root'], ['me', 'h'], { root: gone, h: silent })
   t.deepEqual(fixture.founded, [], 'h is connected but silent')
@@ -414,7 +414,7 @@ test('an unanswered join request times out, and all servers are polled again', (
   t.deepEqual(fixture.acceptedBy, ['h'])
 })
 
-test('an unexpected AUTHENTICATION_SUCCESS does not attach the orphan', (t) => {
+test('an unsolicited join acceptance does not attach a server that is looking for a parent', (t) => {
   const fixture = new Fixture()
   fixture.begin(['root'], ['me', 'h'], { root: silent, h: silent })
   const peer = fixture.links.get(fixture.linkTo('root')!)!

@@ -117,7 +117,7 @@ for (const [from, to] of [
   [0, 1],
   [1, 0],
 ] as const) {
-  test(`two clients hold a session in two trees, the later at server ${to}: one remains, and the messages of both arrive`, async (t) => {
+  test(`if two clients use one session on both sides of a partition, the later at server ${to}, one stays connected and the messages of both arrive`, async (t) => {
     const pair = await Pair.of(t)
     const [here, there] = [pair.servers[from], pair.servers[to]]
     const observers = await Promise.all(pair.servers.map((server) => logIn(t, server, {})))

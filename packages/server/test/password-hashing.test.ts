@@ -59,7 +59,7 @@ test('a burst of logins shares one hash, and each gets its own ticket', async (t
   t.is(hashing.computed, 1)
 })
 
-test('every wrong guess costs a hash', async (t) => {
+test('every wrong password is hashed in full, without a shortcut through the cache', async (t) => {
   const { check, hashing } = newServer()
   await check('horse')
   t.false((await check('guess')).ok)

@@ -30,7 +30,7 @@ function fixture() {
   return { table, filters, sessions, log, connect, last: () => index }
 }
 
-test('the incrementally listed filters equal those from a full scan of the sessions', (t) => {
+test('the incrementally maintained list of MQTT filters with a backlog equals that from a full scan of the sessions', (t) => {
   let listed = 0
   for (let seed = 1; seed <= 30; seed++) {
     const { table, filters, sessions, log, connect, last } = fixture()

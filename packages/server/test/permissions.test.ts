@@ -39,7 +39,7 @@ function changedTwice(): Permissions {
   return permissions
 }
 
-test('each log index has the rules that applied at that index', (t) => {
+test('the ACL table returns the rules that were in force at any given log index', (t) => {
   const permissions = changedTwice()
   const places = [9, 10, 19, 20, 100]
   t.deepEqual(
@@ -64,7 +64,7 @@ test('ACL changes that were dropped from the log still apply to the messages of 
   t.deepEqual([9, 10, 19, 20].map(mayGet), [true, false, false, true])
 })
 
-test('beyond 1,024 changes of one rule, its oldest periods count as denied', (t) => {
+test('after more than 1,024 changes of one ACL rule, messages from the time of its oldest versions count as denied', (t) => {
   const permissions = new Permissions({ platform, isOpen: true })
   for (let n = 1; n <= 1_030; n++)
     permissions.apply(entryOf(n, change(n % 2 === 1 ? 'deny' : 'default', { knows: [[author, n - 1]] })), n)
@@ -86,7 +86,7 @@ test('a server that starts from a snapshot has the same rules', (t) => {
   t.deepEqual(other.rowsAt(20), permissions.rowsAt(20))
 })
 
-test('a deny rule wins, and a closed cluster permits only allowed topics', (t) => {
+test('a deny rule overrides an allow rule, and with --access closed only explicitly allowed topics are permitted', (t) => {
   const closed = new Permissions({ platform, isOpen: false })
   closed.apply(entryOf(1, change('allow', { filter: 'team/#' })), 1)
   closed.apply(entryOf(2, change('deny', { filter: 'team/red', who: 'user:aaron' })), 2)
@@ -111,7 +111,7 @@ test('broadcasts have rules of their own', (t) => {
   t.false(permissions.now.allows('anonymous', 'subscribe', undefined))
 })
 
-test('a malformed change is ignored', (t) => {
+test('a malformed ACL change in the log is ignored', (t) => {
   const permissions = new Permissions({ platform, isOpen: true })
   const wrong = [null, 5, {}, change('deny', { who: 'nobody' }), change('deny', { filter: 'a#' })]
   for (const [k, body] of wrong.entries()) permissions.apply(entryOf(k + 1, body), k + 1)
@@ -119,7 +119,7 @@ test('a malformed change is ignored', (t) => {
   t.false(permissions.mayForbidReading)
 })
 
-test('rules that are changed one by one decide as rules that are built anew, at every index', (t) => {
+test('incrementally updated ACL rules give the same verdicts as rules rebuilt from scratch, at every log index', (t) => {
   const filters = ['a', 'a/#', '+', '#', '{user}', '$sys/events']
   const changes = fc.record({
     who: fc.constantFrom('everyone', 'users', 'user:a', 'user:b'),

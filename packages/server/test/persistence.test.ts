@@ -29,7 +29,7 @@ test('a lone root acknowledges and delivers a message only after it is on disk',
   t.is(afterStored.filter((effect) => effect.type === 'deliver').length, 1)
 })
 
-test('the changes that a core stores add up to its log, queue and cursors', (t) => {
+test("replaying a core's disk writes reproduces its log, outbound queue and client cursors", (t) => {
   const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()
@@ -68,7 +68,7 @@ test('the changes that a core stores add up to its log, queue and cursors', (t) 
   )
 })
 
-test('an entry that is ordered before the next write is never written to the stored queue', (t) => {
+test('an entry that gets its log index before the next disk write is never written to the stored outbound queue', (t) => {
   const server = new ManualCore()
   server.turn({ type: 'start' })
   server.stored()
@@ -179,7 +179,7 @@ function dialledLink(effects: readonly ServerEffect[]): Extract<ServerEffect, { 
   return dial.link
 }
 
-test('a session that has only read is forgotten after its lifetime, on the disk, too', (t) => {
+test('a session that never published is removed from memory and disk after its lifetime', (t) => {
   const sessionLifetimeMs = 60_000
   const server = new ManualCore({ limits: { sessionLifetimeMs } })
   server.turn({ type: 'start' })

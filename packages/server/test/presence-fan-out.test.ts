@@ -162,7 +162,7 @@ test('a truncation resends the presence list, also to slow readers, only if it u
   }
 })
 
-test('a client without presence gets no list', (t) => {
+test('a client that did not request presence gets no list of online users', (t) => {
   const fixture = new Fixture()
   fixture.streams.join(client, { format: 'positioned', after: 0 })
   fixture.cuts.presenceTruncated()

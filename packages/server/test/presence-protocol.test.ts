@@ -65,7 +65,7 @@ test('a confirmation whose term does not match the log is ignored', async (t) =>
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'unhandled')
 })
 
-test('a position from the future, or from another cluster, decides only where delivery starts', async (t) => {
+test("a resume position beyond the log's end, or from another cluster, affects only where delivery starts", async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher, { lineage }] = await logIn(t, server, { username: 'anonymous', features })
@@ -134,7 +134,7 @@ test('presence is sent only on request, and clients cannot forge it', async (t) 
   })
 })
 
-test('after a connection reset, a plain client gets the most recently written messages again', async (t) => {
+test('after a connection reset, a client that sends no confirmations gets the most recently written messages again', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
@@ -166,7 +166,7 @@ for (const [how, end] of [
   ['LOGOUT', (plain: RawClient) => plain.send({ command: 'LOGOUT' })],
   ['FIN', (plain: RawClient) => plain.socket.end()],
 ] as const) {
-  test(`messages that a plain client received before its ${how} are not redelivered`, async (t) => {
+  test(`messages that a non-confirming client received before its ${how} are not redelivered`, async (t) => {
     const server = await serve(t)
     await register(t, server, 'ann')
     const [publisher] = await logIn(t, server, { username: 'anonymous', features })

@@ -130,7 +130,7 @@ test('a lagging connection is listed separately, and does not hold back the shar
   t.deepEqual(fixture.confirm(), { upTo: 3, at: at(4_500), behind: [[3, at(7)]] })
 })
 
-test('an entry lists a bounded number of lagging connections', (t) => {
+test('a log entry of delivery positions lists a bounded number of lagging connections', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 500_000)
   for (let id = 2; id <= maxBehind + 20; id++) fixture.connect(id, id * 10)
@@ -155,7 +155,7 @@ test("a confirming client's position is its last confirmation, capped at the las
   ])
 })
 
-test('a truncation lowers the confirmed position', (t) => {
+test('a log truncation lowers the position that a client has confirmed', (t) => {
   const fixture = new Fixture()
   const client = fixture.connect(1, 40, 'resume')
   fixture.applyAll()
@@ -166,7 +166,7 @@ test('a truncation lowers the confirmed position', (t) => {
   t.deepEqual(fixture.confirm(), { upTo: 1, at: at(30), behind: [] })
 })
 
-test('a server that is declared gone announces its logged connections again, but not pending ones', (t) => {
+test('a live server that was declared gone logs its connections again, except those whose login is still pending', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 1)
   fixture.connect(2, 1)
@@ -196,7 +196,7 @@ test('a logout whose entry was lost is appended again, without a delivery positi
   t.deepEqual(fixture.published, [['logout', { connection: 2, at: at(0) }]])
 })
 
-test('a resumed session is logged as a continuation', (t) => {
+test('the login entry of a resumed session is marked as continuing an earlier connection', (t) => {
   const fixture = new Fixture()
   fixture.tracker.arrive(clientState(1, 'resume'), 'ann', { again: true })
   t.deepEqual(fixture.published, [['login', { connections: [[1, 'ann']], again: true }]])
@@ -388,7 +388,7 @@ test('the delivery position of a closing connection excludes recent writes, and 
   ])
 })
 
-test('confirmations do not carry over to a restarted log', (t) => {
+test("a client's delivery confirmations are discarded when the log restarts from a snapshot", (t) => {
   const fixture = new Fixture()
   const client = fixture.connect(1, 40, 'resume')
   fixture.applyAll()

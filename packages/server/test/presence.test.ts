@@ -126,7 +126,7 @@ function derived(presence: Presence): unknown {
   return { online, count: presence.onlineCount, at, homes: [...presence.ownerServers()].sort() }
 }
 
-test('truncating and applying other entries equals applying the final log', (t) => {
+test('after a truncation and further entries, the presence table equals one built from the final log', (t) => {
   fc.assert(
     fc.property(entries, entries, fc.nat(30), fc.nat(30), (first, second, keep, settled) => {
       const end = Math.min(keep, first.length)
@@ -141,7 +141,7 @@ test('truncating and applying other entries equals applying the final log', (t) 
   )
 })
 
-test('the table can be read as of every retained index', (t) => {
+test('the presence table can be read as of any index that is still in the log', (t) => {
   fc.assert(
     fc.property(entries, fc.nat(30), (log, at) => {
       const settled = Math.min(at, log.length)
@@ -167,7 +167,7 @@ test('a table restored from a snapshot behaves like one built from the log', (t)
   )
 })
 
-test('incrementally stored rows equal the table', (t) => {
+test('writing only the changed rows to disk reproduces the presence table', (t) => {
   fc.assert(
     fc.property(entries, fc.array(fc.nat(30)), (log, steps) => {
       const presence = applyAll(fresh(), log)
@@ -355,7 +355,7 @@ test('the incremental index of backlogs equals a full scan of the rows', (t) => 
   )
 })
 
-test('the backlog index examines a connected user only once, until archiving reaches its offset', (t) => {
+test("the backlog index does not examine a connected user again until archiving reaches that user's log position", (t) => {
   const presence = applyAll(fresh(), [
     entryOf(0, 'login', { connections: [[1, 'ann']] }),
     entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }),

@@ -1,4 +1,7 @@
-/** A quarantine that ends early, because its server becomes root. */
+/**
+ * A server quarantines entries from an unrelated log until it can check them against the cluster's ACLs. Here the
+ * quarantine ends early, because the server becomes root.
+ */
 import { asEpoch, asPublisherId, asServerId, EntryRun } from '@jwp/protocol'
 import test from 'ava'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
@@ -13,7 +16,7 @@ for (const [firstTerm, rules, kind] of [
   [cluster, 'incomplete', 'barrier'],
   [own, 'later', 'activity'],
 ] as const)
-  test(`a restarted root whose log begins with ${firstTerm} checks the entries held back from an unrelated log in the mode "${rules}"`, (t) => {
+  test(`a restarted server whose log begins in term ${firstTerm} ends its quarantine on becoming root, and checks the held entries in ACL mode "${rules}"`, (t) => {
     const queue = new OutboundQueue()
     queue.add(EntryRun.of({ publisher: asPublisherId('p'), n: 1, kind: 'activity', body: Uint8Array.of(1) }))
     const known: string[] = []

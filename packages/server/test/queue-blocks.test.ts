@@ -56,7 +56,7 @@ class PlainTable {
 
 const a = asPublisherId('a')
 
-test('a transaction writes one queue block, which is deleted with its removal record once it is empty', (t) => {
+test("a disk transaction writes the outbound queue's new entries as one block, which is deleted once all of them are removed", (t) => {
   const disk = new Disk()
   const blocks = new QueueBlocks(disk.tables)
   blocks.change([runOf(a, 1, 3), runOf(asPublisherId('b'), 1, 1)], [])

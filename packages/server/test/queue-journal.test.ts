@@ -22,7 +22,7 @@ test('the queue journal reports each addition and removal once', (t) => {
   t.deepEqual(journal.take(), {}, 'a field is missing if nothing of its kind has changed')
 })
 
-test('if part of a run is removed in the same turn, only the rest is reported as added', (t) => {
+test('if some entries are removed in the event-loop turn that added them, the journal reports only the rest as added', (t) => {
   const journal = new QueueJournal()
   journal.added(runOf(a, 1, 6))
   journal.removed(runOf(a, 3, 2))

@@ -96,7 +96,7 @@ test('an idle server runs all end-of-turn work when retention is due', (t) => {
   t.deepEqual(counts, { ticks: 1, ends: 1, linkTicks: 0 })
 })
 
-test('a turn with only traffic delivers it and updates delivery deadlines, without housekeeping', (t) => {
+test('an event-loop turn with only message traffic delivers it and updates delivery deadlines, without housekeeping', (t) => {
   const { turn, counts, turnChanges, fanOut } = turnWithCounts()
   turnChanges.noteTraffic()
   fanOut.atMs = 30
@@ -104,7 +104,7 @@ test('a turn with only traffic delivers it and updates delivery deadlines, witho
   t.deepEqual([fanOut.flushes, counts.ends, turn.nextDeadlineMs()], [1, 0, 30])
 })
 
-test('housekeeping that waits for the log also runs after traffic, until it is idle', (t) => {
+test('while a housekeeping task is waiting for the log, it also runs in event-loop turns with only message traffic', (t) => {
   const { turn, counts, turnChanges, housekeeping } = turnWithCounts()
   housekeeping.areAtRest = false
   turnChanges.note()
@@ -133,7 +133,7 @@ test('continuous traffic does not starve periodic tasks', (t) => {
   t.like(counts, { ticks: 1, ends: 1 })
 })
 
-test('a turn with a client command or an incoming link is not skipped', (t) => {
+test('end-of-turn work is not skipped after a client command or an incoming server link', (t) => {
   const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()

@@ -29,7 +29,7 @@ function quotaOf(limit: number) {
   return { quota, usage, time, warnings, fill }
 }
 
-test('a single user gets 15/16 of a limit, and the next one most of the rest', (t) => {
+test('a single user can fill 15/16 of a quota, and the next user most of the rest', (t) => {
   const { fill, quota, warnings } = quotaOf(1_600)
   t.deepEqual(['a', 'b', 'c', 'd'].map(fill), [1_500, 93, 6, 1])
   t.is(quota.whyNot('e', 1), 'the limit on things is reached')
@@ -69,7 +69,7 @@ test('a user that exceeds its share through several servers does not use up the 
   t.deepEqual([fill('greedy'), fill('c'), fill('d'), fill('e'), fill('f')], [2_250, 46, 3, 1, 0])
 })
 
-test('a quota reservation counts until its row is written or it times out', (t) => {
+test('a quota reservation counts as used until the reserved item is stored or the reservation times out', (t) => {
   const { quota, usage, time } = quotaOf(160)
   t.is(quota.take('x', 'a', 100), undefined)
   t.is(quota.take('x', 'a', 100), undefined, 'the same row needs no more')
@@ -113,7 +113,7 @@ const persistent = (clientId: string) => ({
   properties: { sessionExpiryInterval: 60 },
 })
 
-test('a full session table admits clean clients, stored sessions and other users', async (t) => {
+test('a user at the MQTT session limit can still connect with clean or existing sessions, and other users can create new ones', async (t) => {
   const server = await serve(t, { maxSessions: 4 })
   const ann = await registered(t, server, 'ann')
   const results = await Promise.allSettled(

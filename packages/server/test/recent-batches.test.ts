@@ -82,7 +82,7 @@ for (const [title, topicOf] of [
     t.deepEqual(read({ beforeIndex: 1_500 }, Infinity, true), numbers(1, 1_499).reverse())
   })
 
-test('a removed chunk is not read from a recent batch', (t) => {
+test('a chunk that was removed from the archive is not served from the cache of recently read batches', (t) => {
   const { store, archive, read, write } = archiveOf((index) => index)
   for (let visit = 0; visit < 3; visit++) t.deepEqual(read({}, 3), [1, 2, 3])
   for (const chunk of store.ofTopic('jobs/2', 0)) archive.delete(chunk)

@@ -114,7 +114,7 @@ test('a purge of only the dead letters removes their errors from a backup', asyn
   t.deepEqual((await backUp(t, s)).markers, ['jobs/a'])
 })
 
-test("a lease's error is redacted if a purge overlaps its group, also after its job has left the log", (t) => {
+test("a failed job's error text is redacted if a purge overlaps its group's filter, even after the job has left the log", (t) => {
   const s = new HistoryCore()
   failJobs(s, ['jobs/a'])
   const { body } = entriesOf(s).find(({ kind }) => kind === 'group')!

@@ -44,7 +44,7 @@ async function acknowledged(client: RawClient, id: number): Promise<void> {
   }
 }
 
-test('a refusal names the message, which is not delivered, and later messages wait for its id', async (t) => {
+test('a refused message is not delivered, the refusal gives its id, and later messages wait until the client withdraws that id', async (t) => {
   const server = await serve(t, { operatorToken })
   await forbid(server, 'news')
   const { client: reader } = await logIn(t, server, { features: ['topics'], subscribe: ['#'] })
@@ -68,7 +68,7 @@ test('a refusal names the message, which is not delivered, and later messages wa
   t.deepEqual(await receivedUpTo(reader, 'c 5'), ['a 1', 'b 3'])
 })
 
-test('a message that is too large to retain, or cannot be retained, is refused alone', async (t) => {
+test('a message that is too large to retain, or cannot be retained, is refused without closing the connection', async (t) => {
   const server = await serve(t, { retainedBytes: 1_000 })
   const { client } = await logIn(t, server, { features: numbered })
   const long = { retain: true, activity: { text: 'x'.repeat(2_000) } }
@@ -109,7 +109,7 @@ test('a published message cannot be withdrawn', async (t) => {
   t.deepEqual(await receivedUpTo(reader, 'b 2'), ['a 1'])
 })
 
-test('if the server dies with the refusal, the next one checks the message again or lets it be withdrawn', async (t) => {
+test('if a server dies after refusing a message, the next server checks the message again or lets the client withdraw it', async (t) => {
   const root = await serve(t, { operatorToken })
   const second = await serveChildOf(t, root, { operatorToken })
   const { client: reader } = await logIn(t, root, { features: ['topics'], subscribe: ['#'] })

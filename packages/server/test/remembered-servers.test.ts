@@ -55,7 +55,7 @@ const refuses = (server: ManualCore) => (link: LinkId) =>
 const answers = (server: ManualCore, link: LinkId, message: ServerMessage) =>
   server.turn({ type: 'link-opened', link }, { type: 'link-message', link, message })
 
-test('without -rp or a disk, contacts from the previous run are never dialled', (t) => {
+test('without a configured parent or a disk, a restarted server never dials the servers that it knew before', (t) => {
   const server = new ManualCore({ ...without, contacts: old })
   const first = server.turn({ type: 'start' })
   t.deepEqual(eventsIn(first).slice(0, 2), ['remembered-left-alone', 'became-root'])
@@ -82,7 +82,7 @@ test('a restarted root dials its former cluster when that cluster probes it', (t
   t.deepEqual(hostsDialled(effects), ['old-one'])
 })
 
-test('with -rp, only the configured parent is contacted as long as it answers', (t) => {
+test('a server with a configured parent (-rp) contacts no other server as long as that parent answers', (t) => {
   const server = new ManualCore({ ...without, remote: named, contacts: old })
   const first = server.turn({ type: 'start' })
   for (const effect of first) if (effect.type === 'dial') answers(server, effect.link, orphan)

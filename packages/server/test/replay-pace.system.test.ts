@@ -20,14 +20,14 @@ function replayAfter(quietMs: number) {
   return { lone, turn, first: turn({ type: 'client-line', client: asClientId(2), value }) }
 }
 
-test('without live traffic, a replay takes a large step in every turn', (t) => {
+test('without live traffic, a replay sends a large batch in every event-loop turn', (t) => {
   const { lone, turn, first } = replayAfter(1_000)
   t.true(first > 200)
   t.is(lone.core.nextDeadlineMs(), lone.nowMs)
   t.true(turn() > 200)
 })
 
-test('with live traffic, a replay takes small steps, and pauses between them after the first MiB', (t) => {
+test('with live traffic, a replay sends small batches, and pauses between them after the first MiB', (t) => {
   const { lone, turn, first } = replayAfter(10)
   t.true(first > 0 && first < 41)
   for (let step = 0; step < 24; step++) t.true(turn() > 0)
@@ -39,7 +39,7 @@ test('with live traffic, a replay takes small steps, and pauses between them aft
 })
 
 for (const topics of [1, 5, 20, 300])
-  test(`a replay of ${topics} topics is complete although the log moves into the history meanwhile`, (t) => {
+  test(`a replay of ${topics} topics is complete although its messages are moved from the log to the archive meanwhile`, (t) => {
     const lone = new LoneCore({ limits: { retentionBytes: 200_000 } })
     const [publish, read] = [lone.connect(), lone.connect()]
     const change = { filter: 't/#', by: 'test', does: 'set', limits: { ageMs: 3_600_000 } }

@@ -66,7 +66,7 @@ async function withHistory(
   return { server, publisher, heard }
 }
 
-test('a new subscriber gets the retained activity of each topic in log order, then live messages', async (t) => {
+test('a new subscriber gets the retained message of each topic in log order, then live messages', async (t) => {
   const { server, publisher, heard } = await withHistory(t)
   t.deepEqual(heard.map(summaryOf), [
     'lamp: on',
@@ -93,7 +93,7 @@ test('a new subscriber gets the retained activity of each topic in log order, th
   }
 })
 
-test("an empty activity clears its topic's retained value", async (t) => {
+test("an empty retained message clears its topic's retained value", async (t) => {
   const { server, publisher } = await withHistory(t)
   publish(publisher, 'lamp', '', true)
   t.is(summaryOf(await take(publisher, 'ACTIVITY_BROADCAST')), 'lamp: ')

@@ -79,7 +79,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ moveOn: fc.constant(true) }) },
 )
 
-test('after any sequence of log changes, the table equals the fold of the log, in log order', (t) => {
+test("after any sequence of log changes, the table holds each topic's last retained message, in log order", (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let retained = newTable()
@@ -139,7 +139,7 @@ test('a retained value does not keep the rest of its batch in memory', (t) => {
   t.is(retained.of('a')!.line.buffer.byteLength, 10)
 })
 
-test('retained values that fill a buffer share it only while the log has them', (t) => {
+test('retained messages share their log buffer only while they are in the log, and are copied afterwards', (t) => {
   const retained = newTable()
   const ends = Uint32Array.of(10, 20, 30)
   const runOf = (topic: string) =>
@@ -191,7 +191,7 @@ function republishedBy(junior: Retained): LogEntry[] {
   return sent
 }
 
-test('a purge deletes matching values up to its bound, and a truncation restores them', (t) => {
+test('a purge deletes matching retained messages up to its cutoff, and truncating the purge entry restores them', (t) => {
   const retained = newTable()
   for (const [k, topic] of ['a/1', 'b', 'a/2'].entries())
     retained.applyActivities(runAt(k + 1, { topic, retain: 'keep', mark: 0 }), k + 1)
@@ -201,7 +201,7 @@ test('a purge deletes matching values up to its bound, and a truncation restores
   t.deepEqual(named(retained.rows(['a/+'])), ['a/1 0: 1', 'a/2 0: 3'])
 })
 
-test('in a merge the newest change of each topic wins, once, and purged values stay deleted', (t) => {
+test("when a partition heals, each topic's newest retained change wins and is applied once, and purged values stay deleted", (t) => {
   const purges = new Purges({ platform })
   const clears = newClears()
   const [senior, junior] = [newTable(purges), newTable(undefined, clears)]
@@ -230,7 +230,7 @@ test('in a merge the newest change of each topic wins, once, and purged values s
   t.true(senior.of('newer')!.index <= 10 + sent.length)
 })
 
-test("in a merge a publisher's later value wins, although the other side ordered its earlier one later", (t) => {
+test("when a partition heals, a publisher's later retained message wins, even if the other side logged its earlier one afterwards", (t) => {
   const [senior, junior] = [newTable(), newTable()]
   const value = { topic: 'state', retain: 'keep', mark: 0 } as const
   junior.applyActivities(runAt(2, value, 'lamp', 91), 2)

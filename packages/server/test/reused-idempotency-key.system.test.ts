@@ -4,7 +4,7 @@ import test from 'ava'
 import { json, listen, publish } from './support/http-requests.js'
 import { serve, serveChildOf } from './support/server-under-test.js'
 
-test('an Idempotency-Key that is reused after its expiry publishes once, under the next number', async (t) => {
+test('an Idempotency-Key that is reused after its expiry publishes once, with the next sequence number', async (t) => {
   const options = { sessionLifetimeMs: 4_000 }
   const root = await serve(t, options)
   const child = await serveChildOf(t, root, options)

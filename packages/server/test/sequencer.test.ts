@@ -244,7 +244,7 @@ test('a new root orders the entries already in its queue', (t) => {
   t.like(fixture.order(), { count: 1 })
 })
 
-test('a disk that is behind slows the ordering down', (t) => {
+test('the root orders no entries while its disk writes are lagging', (t) => {
   const fixture = new Fixture()
   fixture.queueUp('a1')
   fixture.persistence.isBehind = true
@@ -259,7 +259,7 @@ for (const [what, start, count] of [
   ['none', 50, 0],
   ['not an integer', 0.5, 1],
 ] as const)
-  test(`an invalid clock grant (${what}) is reported, and the root falls back to hybrid time`, (t) => {
+  test(`an invalid timestamp range from the clock (${what}) is reported, and the root falls back to its local (hybrid) time`, (t) => {
     const fixture = new Fixture()
     fixture.write(['z', 'z', 'z', 'z'])
     fixture.queueUp('a1')
@@ -272,7 +272,7 @@ for (const [what, start, count] of [
     t.deepEqual(fixture.events, ['clock-lost'])
   })
 
-test('after a clock timeout and one extension, the root orders with hybrid time without waiting', (t) => {
+test('after a clock request times out despite one extension, the root orders entries with its local (hybrid) time without waiting', (t) => {
   const fixture = new Fixture()
   fixture.queueUp('a1')
   fixture.order()
@@ -290,7 +290,7 @@ test('after a clock timeout and one extension, the root orders with hybrid time 
   t.is(fixture.entries()[1]!.timestamp, fixture.entries()[0]!.timestamp + 1)
 })
 
-test('in hybrid mode the root keeps retrying the clock, and uses it again as soon as it answers', (t) => {
+test('a root that has fallen back to local (hybrid) time keeps retrying the clock, and uses it again as soon as it answers', (t) => {
   const fixture = new Fixture()
   fixture.queueUp('a1')
   fixture.sequencer.refused({ type: 'clock-refused', nonce: fixture.order()!.nonce, info: 'full' })

@@ -79,12 +79,12 @@ test('a server that returns after a silence has time to confirm its sessions', (
   for (const returnMs of [9_900, 15_000]) t.true(lossOf(returnMs) >= returnMs + 4_000)
 })
 
-test('the sessions of a large server are given up in small steps, without a pause between them', (t) => {
+test("the root ends a dead server's thousands of MQTT connections in small batches, without a pause between them", (t) => {
   const steps = lossesOf(1_000, 0, 5_000)
   t.is(steps.flatMap(([, keys]) => keys).length, 5_000)
   t.true(steps.every(([atMs, keys]) => atMs === 10_000 && keys.length <= 512))
 })
 
-test('a mass expiry does not delay the loss of other sessions', (t) => {
+test('a mass expiry of sessions does not delay ending the MQTT connections of a dead server', (t) => {
   t.is(lossOf(1_000, 300), 10_000)
 })

@@ -188,7 +188,7 @@ test('a server with a slow wall clock still gives a resumption a timestamp above
   t.deepEqual(new Fixture().takeovers.stampForChildren(), {}, 'a server that knows no stamp sends none')
 })
 
-test('the resumes of one turn are published together, in entries of bounded length, and new sessions are not', (t) => {
+test('sessions resumed in one event-loop turn are logged together, in entries of bounded size, and new sessions are not logged', (t) => {
   const fixture = new Fixture()
   fixture.begin('aaaaaaaa', other)
   t.deepEqual(fixture.flush(), [])
@@ -228,7 +228,7 @@ test('a session claim in a truncated part of the log is not republished, since i
   t.is(fixture.flush().length, 1)
 })
 
-test('a log restart republishes all sessions held here, new or resumed', (t) => {
+test('after its log restarts from a snapshot, a server logs its claim to each of its connected sessions again', (t) => {
   const fixture = new Fixture()
   fixture.begin('aaaaaaaa', other)
   const stamp = fixture.resume()

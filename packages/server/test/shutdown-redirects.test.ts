@@ -43,7 +43,7 @@ const redirected = (effects: readonly ServerEffect[]): string[] =>
 const closed = (effects: readonly ServerEffect[]): number =>
   effects.filter(({ type }) => type === 'close-client').length
 
-test('a leaving server waits for all answers, and spreads its clients over the offered slots', (t) => {
+test('a server that shuts down waits until all others have reported their free slots, and spreads its clients over those', (t) => {
   const server = parent(t)
   const asked = dialled(server.turn({ type: 'leave' }))
   t.deepEqual([...asked.keys()].sort(), ['b', 'c'])
@@ -87,7 +87,7 @@ function answerAndStall(server: ManualCore, asked: Map<string, LinkId>): ServerE
   return server.turn({ type: 'tick' })
 }
 
-test('after a stall, a leaving server repeats its offers and uses only the new answers', (t) => {
+test('a server that stalls during shutdown asks the others for free slots again, and uses only the new answers', (t) => {
   const server = parent(t)
   const effects = answerAndStall(server, dialled(server.turn({ type: 'leave' })))
   t.deepEqual(redirected(effects), [])

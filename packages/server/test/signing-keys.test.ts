@@ -104,7 +104,7 @@ test('a JWKS URL on another machine needs TLS', (t) => {
   t.throws(() => readerAt('http://issuer.invalid/jwks.json'), { message: /https:/ })
 })
 
-test('every key of a file counts, however the file was saved', async (t) => {
+test('every key in a key file is accepted, however the file was saved', async (t) => {
   const all = [first, second, rsa, edwards]
   const pem = all.map((key) => `# key ${key.jwk.kid}\n${key.pem}\n`).join('')
   const jwks = JSON.stringify({ keys: all.map(({ jwk }) => jwk) }, null, 2)

@@ -5,7 +5,7 @@ import { serve, RawClient } from './support/server-under-test.js'
 
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'presence'] }
 
-test('a client with features is disconnected only if it does not answer PING', async (t) => {
+test('a client with protocol extensions is disconnected only if it does not answer PING', async (t) => {
   const server = await serve(t, { clientSilenceMs: 1_000 })
   const relay = await Relay.listen({ target: { host: '127.0.0.1', port: server.port } })
   t.teardown(() => relay.close())

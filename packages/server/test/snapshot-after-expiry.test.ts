@@ -88,7 +88,7 @@ function skipsOf(server: ManualCore): unknown[] {
     .flatMap(({ body }) => JSON.parse(new TextDecoder().decode(body)) as unknown[])
 }
 
-test('if a snapshot has expired a publisher, its queued entry is sent with an entry that skips its earlier sequence numbers', (t) => {
+test("if a snapshot no longer knows a queued entry's publisher, the server declares that publisher's earlier sequence numbers skipped", (t) => {
   const server = backFromSleep([])
   t.deepEqual(skipsOf(server), [[sleeper, 2], 'expired'], 'only the queued publisher is restored')
   t.false(server.effects.some((effect) => effect.type === 'report' && effect.event.event === 'history-lost'))

@@ -177,7 +177,7 @@ test('a server refuses children as busy while it receives a snapshot', (t) => {
   t.is(ofType(below.requestJoin(), 'AUTHENTICATION_SUCCESS').length, 1)
 })
 
-test('a server whose dropped entries are unknown to the tree reports applied index 0 until its snapshot arrives', (t) => {
+test("a server whose compacted log diverges from the cluster's reports applied index 0 until its snapshot arrives", (t) => {
   const { all } = sentInSmallParts()
   const mine = storedWithUsers(2).base
   const lineage = [['7.other#1' as typeof term, 900]] as const

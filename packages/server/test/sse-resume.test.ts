@@ -58,7 +58,7 @@ for (const [query, expected] of [
       t.deepEqual([...had, ...(await until(stream, 7))], [...expected, 7], id)
   })
 
-test('a stream of broadcasts has a position before its first event', async (t) => {
+test('an event stream of broadcasts sends an event id to resume from before its first message', async (t) => {
   const server = await serve(t)
   await say(server, '', 1)
   const id = await firstId(listen(t, server))

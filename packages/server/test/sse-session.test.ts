@@ -61,7 +61,7 @@ test('an event stream reports a gap only if messages were missed', (t) => {
   t.true(fields('event').includes('gap'))
 })
 
-test('history that lacks messages is reported', (t) => {
+test('an event stream sends an "incomplete" event if its replay lacks messages', (t) => {
   const { session, fields } = resume(`10.8.0 ${epoch}`, 10)
   session.command({ command: 'REPLAYED', filters: ['room/+'], missed: 3 })
   t.deepEqual([fields('event').at(-1), fields('data').includes('{"missed":3}')], ['incomplete', true])

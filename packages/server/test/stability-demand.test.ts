@@ -23,7 +23,7 @@ test('at a root, the index awaited for an "everywhere" acknowledgement advances 
   t.is(demand.upTo, 9, 'later entries are not waited for')
 })
 
-test('the index that the parent reports as awaited for "everywhere" acknowledgements only rises, unless the log is truncated or restarted', (t) => {
+test('the log index for which clients await "everywhere" acknowledgements never decreases at a child, unless its log is truncated or restarted', (t) => {
   const demand = new StabilityDemand()
   demand.learned(5)
   demand.learned(3)

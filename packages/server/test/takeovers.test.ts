@@ -34,7 +34,7 @@ async function finalLines(client: RawClient): Promise<Line[]> {
   return client.lines.filter(({ command }) => command !== 'ACTIVITY_BROADCAST' && command !== 'EPOCH')
 }
 
-test('the older holder of a session gets a takeover notice, at the same server and at any other', async (t) => {
+test('a client whose session another client resumes gets a takeover notice, at the same server or any other', async (t) => {
   const root = await serve(t)
   const child = await serveChildOf(t, root)
   const grandchild = await serveChildOf(t, child)
@@ -84,7 +84,7 @@ test('of two clients that resume a session at once at two servers, one remains',
   }
 })
 
-test('a holder name that is not a short string is refused', async (t) => {
+test('a login whose client instance id ("holder") is not a short string is refused', async (t) => {
   const server = await serve(t)
   for (const holder of [7, {}, 'x'.repeat(65)])
     t.is((await new RawClient(t, server).ask({ ...login, holder }))['command'], 'INVALID_MESSAGE')

@@ -35,7 +35,7 @@ function newCluster() {
   return { log, append, addServer }
 }
 
-test('a ticket proves one password of one account at every server, and the log does not reveal it', (t) => {
+test("a login ticket lets every server verify one account's password without hashing it, and the log does not reveal the ticket", (t) => {
   const { log, addServer } = newCluster()
   const [a, ...others] = [addServer(), addServer(), addServer()]
   const row = a.rowOf('random', ann)
@@ -70,7 +70,7 @@ test("one user's logins evict only that user's tickets, and the table has a tota
   t.true(server.proves('999', bob))
 })
 
-test('a server that starts from a snapshot asks for the tickets in use', (t) => {
+test("a server that starts from a snapshot asks the other servers for their clients' login tickets", (t) => {
   const { log, addServer } = newCluster()
   const client = clientState(1)
   const first = addServer([client])

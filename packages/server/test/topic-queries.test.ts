@@ -112,7 +112,7 @@ test('messages: pages reach back into the archive, and a poll gets only what is 
   t.deepEqual(read({ after: pages[0]!.after }).numbers.reverse(), more)
 })
 
-test("an operator's message reaches subscribers whatever the publish rules say, and the audit log", (t) => {
+test("an operator's message reaches subscribers regardless of publish ACLs, and is recorded in the audit log", (t) => {
   const s = new HistoryCore()
   s.lone.turn({
     type: 'change-access',

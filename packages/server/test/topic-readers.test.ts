@@ -66,7 +66,7 @@ test("after any subscription changes, a topic's readers are those whose filters 
 /** A message's audience: all clients (undefined), or the indexes of some subscriber sets. */
 const item = fc.option(fc.uniqueArray(fc.nat(3), { minLength: 1, maxLength: 3 }), { nil: undefined })
 
-test('each client gets its lines once and in order, and those with equal lines share them', (t) => {
+test('each client gets its messages once and in order, and clients with the same messages share one batch', (t) => {
   fc.assert(
     fc.property(
       fc.array(item, { maxLength: 12 }),

@@ -59,7 +59,7 @@ test('readers get their topics and broadcasts, in one order, at any server', asy
   for (const client of [plain, resuming, publisher]) t.deepEqual(await receivedUpTo(client, 'end'), ['two'])
 })
 
-test('a line has its topic after the activity and before the position', async (t) => {
+test('a delivered JSON line has its topic field after the payload and before the log position', async (t) => {
   const server = await serve(t)
   const [plain, placed] = [
     await logIn(t, server, { subscribe: ['#'] }),
@@ -135,7 +135,7 @@ test('activities arrive in message id order across topics, also when one is late
   t.pass()
 })
 
-test('the topic field is ignored without the feature', async (t) => {
+test('a message\'s topic field is ignored if the client did not request the "topics" feature', async (t) => {
   const server = await serve(t)
   const client = await new RawClient(t, server).loginAnonymously()
   publish(client, 'for all', 'a+#')

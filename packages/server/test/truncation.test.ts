@@ -62,7 +62,7 @@ test('a truncation first updates components that track log indexes, and then und
   t.deepEqual(fixture.calls, ['log ends at 1', 'undo after 1: a2 a3'], 'a4 was never applied')
 })
 
-test('projections do not undo entries that were never applied', (t) => {
+test('a truncation does not ask the state tables to undo entries that were never applied', (t) => {
   const fixture = new Fixture()
   fixture.write(['a', 'a', 'a'])
   fixture.commit.applied = 2
@@ -78,7 +78,7 @@ test('a truncation at or beyond the end of the log does nothing', (t) => {
   t.deepEqual([fixture.calls, fixture.waiting(), fixture.take()], [[], [], []])
 })
 
-test('a truncation stops at the dropped entries, and reports the actual end of the log', (t) => {
+test('a truncation does not go below the oldest entry still in the log, and reports the actual new end', (t) => {
   const fixture = new Fixture()
   fixture.write(['a', 'a', 'a', 'a'])
   fixture.commit.applied = 4
@@ -123,7 +123,7 @@ function withA2Truncated(): Fixture {
 
 const a = asPublisherId('a')
 
-test('a message counts as replaced only if it was truncated and its number is logged with a different body', (t) => {
+test('a message counts as replaced only if it was truncated and its sequence number is then logged with a different body', (t) => {
   const replaced = (fixture: Fixture, body: string): number =>
     fixture.truncation.replaced(fixture.queue.take(a, 2, 1), pendingRun('a', 2, body))
   t.is(replaced(withA2Truncated(), 'other'), 1)
@@ -135,7 +135,7 @@ test('a message counts as replaced only if it was truncated and its number is lo
   t.is(never.truncation.replaced([], pendingRun('a', 2, 'other')), 0)
 })
 
-test('a truncated message that has left the queue cannot count as replaced later', (t) => {
+test('a truncated message that has left the outbound queue is not later reported as replaced by a different message', (t) => {
   const replaced = (fixture: Fixture): number => {
     fixture.queue.add(pendingRun('a', 2))
     return fixture.truncation.replaced(fixture.queue.take(a, 2, 1), pendingRun('a', 2, 'other'))
@@ -148,7 +148,7 @@ test('a truncated message that has left the queue cannot count as replaced later
   t.is(replaced(skipped), 0, 'a skip entry covered the message')
 })
 
-test('within a run, only truncated entries with changed bodies count as replaced', (t) => {
+test('among consecutive entries, only those that were truncated and then logged with a different body count as replaced', (t) => {
   const fixture = new Fixture()
   fixture.write(['a', 'a', 'a', 'a'])
   fixture.truncation.truncateTo(1)
@@ -157,7 +157,7 @@ test('within a run, only truncated entries with changed bodies count as replaced
   t.is(fixture.truncation.replaced(fixture.queue.take(a, 2, 4), by), 2, 'a5 was never in the log')
 })
 
-test('a truncated entry does not overwrite a queued entry with the same number', (t) => {
+test('a truncated entry does not overwrite a queued entry with the same sequence number', (t) => {
   const fixture = new Fixture()
   fixture.write(['a'])
   const sooner = pending('a', 1, 'sooner')

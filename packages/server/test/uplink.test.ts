@@ -121,7 +121,7 @@ test('local clients\' entries reach the ack level "held" once, when the parent c
   t.true(fixture.uplink.isAllHeld)
 })
 
-test('batches stay below the limit of entries', (t) => {
+test('a batch sent to the parent has at most the configured number of entries', (t) => {
   const fixture = new Fixture({ limits: { batchEntries: 2 } })
   const parent = fixture.becomeChild()
   for (const n of [1, 2, 3]) fixture.uplink.publish(EntryRun.of(pending('a', n)))
@@ -158,7 +158,7 @@ test("a child's entries are forwarded to the parent, and confirmed once they are
   t.deepEqual(fixture.flush(), [[child, 'HELD', 8]], 'so it is confirmed')
 })
 
-test('a receipt for a child that is lost during the disk write is sent neither to it nor to its replacement', (t) => {
+test('if a child disconnects while its batch is being stored, the acknowledgement goes neither to it nor to its replacement', (t) => {
   const fixture = new Fixture()
   fixture.becomeChild()
   const child = fixture.addChild('child')
@@ -214,7 +214,7 @@ test('truncated entries are resent to the parent unless the new log has them', (
   t.deepEqual(fixture.flush(), [[parent, 'UP', 1, 'a2']])
 })
 
-test("a waiting client's request for an immediate receipt is sent to the parent once, and again to a new parent", (t) => {
+test('while a client is waiting, a server asks its parent once for an immediate acknowledgement, and asks a new parent again', (t) => {
   const fixture = new Fixture()
   fixture.becomeChild('first')
   const isAwaited = (): (boolean | undefined)[] => {
@@ -237,7 +237,7 @@ test("a waiting client's request for an immediate receipt is sent to the parent 
   t.deepEqual(isAwaited(), [true], 'the first parent may have died before it said so')
 })
 
-test('a message that awaits an "everywhere" acknowledgement is sent to the parent with the prompt flag, and later ones are not', (t) => {
+test('a message that awaits an "everywhere" acknowledgement is sent to the parent with a request for immediate progress reports, and later ones are not', (t) => {
   const fixture = new Fixture()
   const parent = fixture.becomeChild()
   const isPrompt = (): (boolean | undefined)[] => {

@@ -42,7 +42,7 @@ function runFor(server: ManualCore, ms: number, stepMs: number): void {
   }
 }
 
-test('hybrid time follows a machine that has slept, and the server logs it', (t) => {
+test('without a clock server, timestamps catch up after the machine has slept, and the server logs the jump', (t) => {
   const server = root()
   publish(server)
   clockIsGone(server)
@@ -59,7 +59,7 @@ test('hybrid time follows a machine that has slept, and the server logs it', (t)
   t.true(Math.abs(stampOf(server) - server.now - hourMs) < 10)
 })
 
-test('without a clock, a machine whose wall clock is days off goes on from the time in the log', (t) => {
+test("without a clock server, a root whose wall clock is days off continues from the log's last timestamp", (t) => {
   for (const offMs of [-2 * dayMs, 2 * dayMs]) {
     const server = root()
     publish(server)
@@ -94,7 +94,7 @@ test('a difference of over a minute between wall clock and log time is logged on
   t.false(eventsIn(server).some(({ event }) => event === 'time-differs'))
 })
 
-test('a wall clock that was behind and is put right does not make hybrid time run ahead', (t) => {
+test("correcting a wall clock that was behind does not make the root's fallback timestamps (hybrid time) run ahead", (t) => {
   const server = root()
   publish(server)
   server.grant(server.now + 2 * dayMs)

@@ -80,7 +80,7 @@ test('a line that is too long is also refused over WebSocket', async (t) => {
   t.is(await eventually('the server closes', () => web.closeCode), 1009)
 })
 
-test('a page that does not read costs no memory, and gets everything when it does', async (t) => {
+test('a stalled WebSocket client uses no extra server memory, and gets every message once it reads', async (t) => {
   const server = await serve(t)
   const lazy = new WebSocketClient(t, `ws://localhost:${server.port}`)
   await lazy.ask(login)
@@ -126,7 +126,7 @@ for (const [headers, refusal] of originCases) {
   })
 }
 
-test('a page resumes at another server of the cluster, also when its own has died', async (t) => {
+test('a page served by one server may open a WebSocket to another server of the cluster, even after its own has died', async (t) => {
   const root = await serve(t)
   const child = await serveChildOf(t, root)
   const headers = { origin: `http://localhost:${child.port}` }

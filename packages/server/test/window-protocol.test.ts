@@ -58,7 +58,7 @@ const refused: readonly (readonly [what: string, login: object, count: unknown, 
 ]
 
 for (const [what, login, count, says] of refused)
-  test(`a client that sends an invalid RECEIVED (${what}) gets an error and is disconnected`, async (t) => {
+  test(`a client that returns invalid flow-control credit (${what}) gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const client = await logIn(t, server, login)
     const answer = await client.ask({ command: 'RECEIVED', count })

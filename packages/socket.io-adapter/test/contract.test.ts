@@ -258,7 +258,7 @@ test('a silent server makes a request time out, and a closing one does not', asy
   t.deepEqual(await patient.io.serverSideEmitWithAck('last'), ['hasty'])
 })
 
-test('servers are counted, also those that share a connection', async (t) => {
+test('the server count includes Socket.IO servers that share one JWP connection', async (t) => {
   const cluster = new Cluster(t)
   const first = await cluster.node()
   const second = await cluster.node()
@@ -361,7 +361,7 @@ test('emits to different namespaces of one connection arrive in call order, with
   t.deepEqual(heard, [[1], [2]])
 })
 
-test('a failed broadcast does not hold up what follows it', async (t) => {
+test('a failed broadcast does not block later emits', async (t) => {
   const cluster = new Cluster(t)
   const node = await cluster.node()
   const { remote, heard } = await cluster.client(node)

@@ -99,7 +99,7 @@ for (const recovery of [false, true]) {
   })
 }
 
-test('on the oldest Socket.IO, a half-open session goes only to the same login', async (t) => {
+test('on the oldest supported Socket.IO, only the same login can recover a session whose socket is half-open', async (t) => {
   const cluster = new Cluster(t, { connectionStateRecovery: {} })
   cluster.libraries = librariesOf('oldest')
   const [a, b] = await cluster.three()

@@ -67,7 +67,7 @@ for (const skipMiddlewares of [true, false])
     t.is(client.remote.rooms.has('late'), !skipMiddlewares)
   })
 
-test('a replay follows the rooms that the socket had at each event', async (t) => {
+test('recovery replays each event according to the rooms that the socket was in at that time', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const client = await cluster.client(a)
@@ -90,7 +90,7 @@ test('a replay follows the rooms that the socket had at each event', async (t) =
   t.deepEqual([...back.remote.rooms], [client.remote.id, 'new', 'invited'])
 })
 
-test('socket.emit keeps its order and its acknowledgement', async (t) => {
+test('with recovery enabled, socket.emit keeps its order and its acknowledgement', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a] = await cluster.three()
   const { socket, remote, heard } = await cluster.client(a)
@@ -162,7 +162,7 @@ test('a session ends when it is disconnected on purpose, also while its client i
     t.false((await cluster.client(b, { auth: each })).socket.recovered)
 })
 
-test('a disconnected session expires, and a connected one is saved again', async (t) => {
+test('a disconnected session expires, and a connected one is saved again periodically', async (t) => {
   const cluster = new Cluster(t, { connectionStateRecovery: { maxDisconnectionDuration: 50 } })
   const node = await cluster.node()
   const [away] = await cluster.clients([node, node] as const)
@@ -176,7 +176,7 @@ test('a disconnected session expires, and a connected one is saved again', async
   await eventually('a connected session is saved again', async () => (await saves()) > before, undefined, 100)
 })
 
-test('a failed publish prevents the recovery of its receivers only', async (t) => {
+test('a failed publish prevents session recovery only for the clients that should have received it', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b, c] = await cluster.three()
   const [present, away, other] = await cluster.clients([b, b, b] as const)
@@ -204,7 +204,7 @@ test('a session that cannot be saved is reported, and its earlier save is not re
   t.false((await cluster.client(node, { auth })).socket.recovered)
 })
 
-test('a gap is reported, and the clients of its server reconnect without recovery', async (t) => {
+test('a Socket.IO server that has missed JWP messages reports that, and its clients reconnect without recovery', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const clients = await cluster.clients([a, b] as const)
@@ -216,7 +216,7 @@ test('a gap is reported, and the clients of its server reconnect without recover
   t.true(clients[1].socket.connected)
 })
 
-test('a client that is away during a gap does not recover, since the log may have been restored', async (t) => {
+test('a client that was disconnected while a Socket.IO server missed JWP messages does not recover, since the log may have been restored', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const [away, staying] = await cluster.clients([b, b] as const)

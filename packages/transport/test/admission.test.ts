@@ -51,7 +51,7 @@ test("after its burst, an address's connections are delayed, and refused if the 
   t.deepEqual(port.opened(home, 60_000), atOnce)
 })
 
-test('time going backwards neither adds nor removes tokens', (t) => {
+test('time going backwards neither adds nor removes rate-limit tokens', (t) => {
   const port = admission({ burstPerAddress: 1, newPerSecondPerAddress: 10 })
   t.deepEqual(port.opened(home, 5_000), atOnce)
   t.deepEqual(port.opened(home, 4_000), { ok: true, waitMs: 100 })

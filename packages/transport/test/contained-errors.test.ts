@@ -8,7 +8,7 @@ const fail = (where: string): never => {
   throw new Error(where)
 }
 
-test('exceptions in the handlers of lines, HTTP and WebSockets stay with their connection', async (t) => {
+test('an exception in a JSON-lines, HTTP or WebSocket handler affects only its own connection', async (t) => {
   const errors: string[] = []
   const { port } = await testPort(t, {
     onError: (error) => errors.push((error as Error).message),

@@ -56,7 +56,7 @@ const badHandshakes: readonly (readonly [string, Buffer])[] = [
 ]
 
 for (const [what, bytes] of badHandshakes) {
-  test(`${what}: the socket is destroyed, no other peer notices`, async (t) => {
+  test(`after an invalid handshake (${what}), the socket is destroyed and other peers are unaffected`, async (t) => {
     const { port, closed, honest } = await victim(t)
     const peer = new RawClient(t, port.port)
     await peer.write('IPC', bytes)
@@ -99,7 +99,7 @@ const badFrames: readonly (readonly [string, Buffer, RegExp])[] = [
 ]
 
 for (const [what, bytes, info] of badFrames) {
-  test(`${what}: the link is closed with the reason, no other peer notices`, async (t) => {
+  test(`after an invalid frame (${what}), the link is closed with the reason and other peers are unaffected`, async (t) => {
     const { port, closed, honest } = await victim(t)
     const peer = new RawClient(t, port.port)
     await peer.write(handshake, bytes)
@@ -134,7 +134,7 @@ test('an authenticated link may send longer frames', async (t) => {
   t.regex(closed[0]!, /longer than 262144/)
 })
 
-test('a handshake that never comes does not hold its socket', async (t) => {
+test('a socket whose peer never sends its handshake is closed after a timeout', async (t) => {
   const { port } = await victim(t, { handshakeTimeoutMs: 30 })
   const peer = new RawClient(t, port.port)
   await peer.write('IPC')
@@ -148,7 +148,7 @@ for (const [when, words] of [
   ['inside the handshake', [handshake.subarray(0, 10)]],
   ['inside a frame', [handshake, message('z'.repeat(50)).subarray(0, 20)]],
 ] as const) {
-  test(`a peer that ends ${when} is forgotten, and so is one that resets`, async (t) => {
+  test(`a connection is cleaned up if its peer closes or resets it ${when}`, async (t) => {
     const { port, honest } = await victim(t)
     const ends = new RawClient(t, port.port)
     const resets = new RawClient(t, port.port)
@@ -161,7 +161,7 @@ for (const [when, words] of [
   })
 }
 
-test('a peer that reads nothing cannot hold a link that we close', async (t) => {
+test('a link that is closed locally frees its socket even if the peer reads nothing', async (t) => {
   const { port, links } = await victim(t)
   const peer = new RawClient(t, port.port)
   peer.socket.pause()

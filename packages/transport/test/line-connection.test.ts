@@ -111,7 +111,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.deepEqual(values, [1, 2, 3, 4])
   })
 
-  test(`${kind}: while paused, the rest of what a client sends stays in the network`, async (t) => {
+  test(`${kind}: a paused connection stops reading from its socket, which applies TCP backpressure to the client`, async (t) => {
     const { connection, client, values } = await serve(t)
     connection.pause()
     const lines = `${JSON.stringify('x'.repeat(1_000))}\n`.repeat(30_000)

@@ -50,7 +50,7 @@ for (const [kind, pair] of [
     t.deepEqual(atNear.frames, [['d']])
   })
 
-  test(`${kind}: bytes, big numbers, any text and absent values survive`, async (t) => {
+  test(`${kind}: a link carries bytes, big numbers, any text and absent values unchanged`, async (t) => {
     const { near, far } = await pair(t)
     const atFar = recorder(far)
     const message = {
@@ -77,7 +77,7 @@ for (const [kind, pair] of [
     t.deepEqual(rest, expected)
   })
 
-  test(`${kind}: progress grows only with received data`, async (t) => {
+  test(`${kind}: a link's progress counter grows only when it receives data`, async (t) => {
     const { near, far } = await pair(t)
     const atFar = recorder(far)
     const before = far.progress
@@ -95,7 +95,7 @@ for (const [kind, pair] of [
     t.true(far.progress > after)
   })
 
-  test(`${kind}: close sends what was queued, tells the other end once, and reports nothing here`, async (t) => {
+  test(`${kind}: closing a link sends its queued messages, and raises one close event at the remote end and none locally`, async (t) => {
     const { near, far } = await pair(t)
     const [atNear, atFar] = [recorder(near), recorder(far)]
     near.send('last words')
@@ -130,7 +130,7 @@ for (const [kind, pair] of [
     t.deepEqual(atNear.frames, [['enough']])
   })
 
-  test(`${kind}: both ends close at once, and neither is told`, async (t) => {
+  test(`${kind}: if both ends close a link at once, neither gets a close event`, async (t) => {
     const { near, far } = await pair(t)
     const [atNear, atFar] = [recorder(near), recorder(far)]
     near.close()
@@ -143,7 +143,7 @@ for (const [kind, pair] of [
     t.deepEqual([atNear.closed, atFar.closed], [[], []])
   })
 
-  test(`${kind}: when the network breaks, both ends are told once`, async (t) => {
+  test(`${kind}: when the network fails, each end of a link gets one close event`, async (t) => {
     const { near, far, cut } = await pair(t)
     const [atNear, atFar] = [recorder(near), recorder(far)]
     cut()

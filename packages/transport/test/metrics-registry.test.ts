@@ -73,7 +73,7 @@ open.forEach((descriptor) => closeSync(descriptor))
 process.stdout.write(first + ' ' + tryIt())
 `
 
-test('a library that could not be loaded while no descriptor was free is loaded later', async (t) => {
+test('if loading the metrics library fails for lack of file descriptors, a later attempt succeeds', async (t) => {
   const module = new URL('../../dist/prom-client.js', import.meta.url).href
   const node = [process.execPath, '--input-type=module', '--eval', program, module]
   const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$@"', ...node])

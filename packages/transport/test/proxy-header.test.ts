@@ -62,7 +62,7 @@ for (const [what, header, info] of broken)
     t.regex(read.is === 'broken' ? read.info : read.is, info)
   })
 
-test('any input is classified within 4096 bytes', (t) => {
+test('the PROXY header parser reaches a verdict on any input within 4096 bytes', (t) => {
   const starts = [
     line('PROXY '),
     line('PROXY TCP4 '),

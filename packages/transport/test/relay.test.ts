@@ -108,7 +108,7 @@ test('a reset during a partition is delivered after it heals', async (t) => {
   await eventually('the dialler is told', () => isClosed)
 })
 
-test('the flow of a connection is chosen by its source address', async (t) => {
+test("the relay decides by a connection's source address whether to forward its data", async (t) => {
   const { target, relay } = await relayed(t)
   const asked: string[] = []
   relay.setFlow((from) => {

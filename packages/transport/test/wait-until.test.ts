@@ -16,7 +16,7 @@ test.serial('waitUntil keeps polling until the timeout, and then resolves with u
   t.true(looks > 1)
 })
 
-test('the slowness factor is between 1 and 12', (t) => {
+test('the factor by which timeouts are stretched on a busy machine is between 1 and 12', (t) => {
   const factor = slowness()
   t.true(factor >= 1 && factor <= 12, String(factor))
 })

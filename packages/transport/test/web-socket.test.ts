@@ -225,7 +225,7 @@ test('requests that stall in their headers or body get 408, and other clients ar
   await until(() => heard.length === 1)
 })
 
-test('a WebSocket counts as a client', async (t) => {
+test('a WebSocket connection counts towards the client limit', async (t) => {
   const admission = {
     connectionsPerAddress: 10,
     newPerSecondPerAddress: 1_000,

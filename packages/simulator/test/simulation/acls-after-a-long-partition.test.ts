@@ -5,7 +5,7 @@ import { World } from '@jwp/simulator/world'
 import test from 'ava'
 import { longPartitionPlan } from '../support/long-partition-plan.js'
 
-test('after a merge, the ACL changes of both sides apply, and the stricter of two conflicting changes wins', (t) => {
+test('after a partition heals, the ACL changes of both sides apply, and the stricter of two conflicting changes wins', (t) => {
   const world = new World(longPartitionPlan, nodePlatform, [])
   const say = (server: number, verdict: Verdict, filter: string): void => {
     const change = { who: 'everyone', may: 'subscribe', filter, verdict } as const

@@ -8,6 +8,6 @@ test('token clients renew, present expired tokens, and lose nothing', (t) => {
   t.true(judged.some(({ expiredTokens }) => expiredTokens > 0))
 })
 
-test('users with passwords resume with tickets', (t) => {
+test('simulated users with passwords resume their sessions with login tickets, which save hashing the password', (t) => {
   t.true([1, 2, 3, 4, 5, 6].some((seed) => assertGuarantees(t, seed, 'people').credentials.tickets > 0))
 })

@@ -68,7 +68,7 @@ const roles = (world: World): string[] =>
     .map(({ core }) => core.status().role)
     .sort()
 
-test('listed peers found a cluster only once all are up, and an unlisted server founds none', (t) => {
+test('servers on the peer list start a new cluster only once all of them are up, and an unlisted server never starts one', (t) => {
   const servers = ['a', 'b', 'c', 'd'].map((name) => ({
     name,
     remote: undefined,

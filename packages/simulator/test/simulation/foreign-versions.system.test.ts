@@ -84,7 +84,7 @@ for (const era of ['older', 'newer'] as const) {
   })
 }
 
-test('an orphan includes an incompatible server in every poll', (t) => {
+test('a server that is looking for a parent still includes a server with an incompatible version in every poll', (t) => {
   const { world, judge, watch } = begin()
   world.crash(world.server('s0')!)
   world.crash(world.server('s1')!)

@@ -5,7 +5,7 @@ import { World } from '@jwp/simulator/world'
 import test from 'ava'
 import { longPartitionPlan } from '../support/long-partition-plan.js'
 
-test('after a merge all servers have both sides’ policies, and of concurrent changes the longer retention', (t) => {
+test("after a partition heals, all servers have both sides' retention policies, and the longer of two conflicting ones wins", (t) => {
   const world = new World(longPartitionPlan, nodePlatform, [])
   const set = (server: number, filter: string, limits?: PolicyLimits): void => {
     const change = limits === undefined ? ({ does: 'remove' } as const) : ({ does: 'set', limits } as const)

@@ -95,7 +95,7 @@ for (const [title, limits, restarts] of [
   ['the feature level is below 6', { ...shortLog, level: 'keep' }, false],
   ['the servers have restarted below feature level 6', { ...shortLog, level: 'keep' }, true],
 ] as const)
-  test(`an expired session continues its numbering when ${title}`, (t) => {
+  test(`an expired session continues its message sequence numbers when ${title}`, (t) => {
     const shadow = new LogShadow((promise, what) => t.fail(`${promise}: ${what}`))
     const world = new World(
       {

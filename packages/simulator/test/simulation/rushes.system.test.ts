@@ -10,7 +10,7 @@ import { mutantPlanOf } from '../support/mutant-plans.js'
 const worldsPerMix = 8
 
 for (const mix of ['processes', 'all'] as const) {
-  test(`publish bursts split runs of entries and use prefetched timestamps, and all guarantees hold (${mix})`, (t) => {
+  test(`all guarantees hold under publish bursts that split groups of entries and use prefetched timestamps (${mix})`, (t) => {
     const cuts = { batches: 0, retention: 0 }
     let fromReserve = 0
     let toldEverywhere = 0
@@ -32,7 +32,7 @@ for (const mix of ['processes', 'all'] as const) {
   })
 }
 
-test('a partition during a publish burst causes a truncation in the middle of a run of entries', (t) => {
+test('a partition during a publish burst truncates the log in the middle of entries that share one buffer', (t) => {
   const plan = mutantPlanOf(
     'a truncation in the middle of a run of entries loses the rest of the run',
   ) as WorldPlan

@@ -39,7 +39,7 @@ test('the summary names the unchecked guarantees before its verdict', (t) => {
     t.notRegex(linesOfSummary({ ...summary, faults }).join(), /liveness/)
 })
 
-test('the summary keeps its released line about total order, and explains it', (t) => {
+test('the summary keeps the line about total order that earlier releases print, and explains it', (t) => {
   t.regex(
     linesOfSummary(summary).join(),
     /total order guaranteed and checked in 2; not guaranteed in 1 .*order was still checked/,

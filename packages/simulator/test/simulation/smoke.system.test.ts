@@ -59,7 +59,7 @@ test('a greedy user leaves quota for others, seeds 1 to 25', (t) => {
   t.true(runs.some(({ quotaRefusals }) => quotaRefusals > 0))
 })
 
-test('MQTT sessions survive their servers, seeds 1 to 25', (t) => {
+test('MQTT sessions survive the failure of their servers, seeds 1 to 25', (t) => {
   const runs = Array.from({ length: seedsPerTest }, (_, k) => assertGuarantees(t, k + 1, 'mqtt').mqtt)
   for (const judged of ['atLeastOnce', 'exactlyOnce', 'due', 'forbidden'] as const)
     t.true(

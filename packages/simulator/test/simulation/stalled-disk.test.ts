@@ -84,7 +84,7 @@ test('the root stays if all disks hang at once', (t) => {
   )
 })
 
-test('a disk whose writes take nearly the timeout does not stall', (t) => {
+test('a disk whose writes take nearly the timeout is not reported as stalled', (t) => {
   t.deepEqual(run(star, { diskPaceMs: [0.8 * timeoutMs, 0.9 * timeoutMs] }).events, [])
 })
 

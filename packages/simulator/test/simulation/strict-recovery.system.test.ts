@@ -100,7 +100,7 @@ function rolledBack(): Cluster {
   return cluster
 }
 
-test('once a server has noticed a rolled-back cluster record, no root is elected until a promotion', (t) => {
+test("once a server notices that the clock's stored term and members were rolled back, no root is elected until an operator promotes one", (t) => {
   const cluster = rolledBack()
   t.deepEqual(cluster.roots, [])
   for (const name of ['s0', 's1', 's2', 's3'])
@@ -111,7 +111,7 @@ test('once a server has noticed a rolled-back cluster record, no root is elected
   t.is(cluster.troubleOf('s0'), '')
 })
 
-test('a root elected from a rolled-back record stops once a server with a newer record notices the rollback', (t) => {
+test("a root elected from the clock's rolled-back state stops once a server that knows newer state notices the rollback", (t) => {
   const cluster = new Cluster(5)
   const { world } = cluster
   const old = world.clock.record
@@ -286,7 +286,7 @@ test('a paused server does not delay a drain if enough others remain to commit',
   t.true(world.advanceUntil(() => server.core.drainProgress.isDone, 200, 5))
 })
 
-test('a server that cannot reach the root does not replace a drained member', (t) => {
+test('a server that cannot reach the root does not count as an in-sync replacement for a draining server', (t) => {
   const cluster = new Cluster(4, { minInSync: 3 })
   const { world } = cluster
   const { core } = world.server('s1')!
@@ -355,7 +355,7 @@ test('a server without a committing root knows that its backup may be stale', (t
   t.is(world.server('s2')!.core.whyStale(), undefined)
 })
 
-test("a server restored from a backup advises removing the old cluster's record from the clock", async (t) => {
+test("a server restored from a backup advises removing the old cluster's stored state from the clock", async (t) => {
   const cluster = new Cluster(2)
   const { world } = cluster
   const backup = [...world.server('s0')!.core.backup()]
@@ -377,7 +377,7 @@ test('a root that restarts without its data waits for another member to take ove
   t.regex(cluster.troubleOf('s0'), /waiting for a member to take over/)
 })
 
-test("the other servers' recovery advice works after a wiped first server has replaced the clock's lost cluster record", (t) => {
+test("the servers' recovery advice works after the clock lost its state and a wiped server registered a new cluster there", (t) => {
   const cluster = new Cluster(3)
   const { world } = cluster
   cluster.crash('s0')
