@@ -195,7 +195,7 @@ export class Clients {
   #logInAndPublish(client: ClientState, command: CommandOf<'publish'>): void {
     const { publishing, capacity, decisions, streams, tracker, commit, sessions } = this.needs
     const member = client.registered!
-    // Admission may take a while: an invalid message is rejected now.
+    // Validate the message now, so that an invalid one is rejected without waiting for a connection slot.
     publishing.store(member, valid(command.message))
     capacity.ask({
       client,

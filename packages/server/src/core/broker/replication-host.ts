@@ -52,9 +52,9 @@ function localPublishersOf(broker: BrokerComponents): ReplicationHost['publisher
 }
 
 /**
- * The order matters. Clients learn of a truncation before the tables change. The presence tracker comes after
- * `ownEntries`: if a snapshot contains both a login and its end, the tracker must know that the login was logged before
- * republishing it.
+ * The components that are notified of log changes, in order. Streams come first, so that clients learn of a truncation
+ * before the tables change. The presence tracker comes after `ownEntries`: if a snapshot contains both a login and its
+ * end, the tracker must know that the login was logged before republishing it.
  */
 function projectionsOf(broker: BrokerComponents): ReplicationHost['projections'] {
   const { outbox, sessionDeadlines } = broker

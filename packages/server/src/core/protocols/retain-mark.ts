@@ -1,6 +1,6 @@
 /**
- * The member `retain` of a delivered line. It follows `command`, because released clients find the position of an
- * unreadable line by a fixed list of members at its end.
+ * Adds the JSON field `retain` to a delivered message. It goes directly after `command`, not at the end: released
+ * clients recover the log position of an unparsable line by matching a fixed sequence of fields at its end.
  */
 import type { RetainMark } from '@jwp/protocol'
 

@@ -229,7 +229,10 @@ export class Directory implements TableProjection {
     if (user !== undefined && this.needs.amendments.isDeleted(user)) this.#free(user, index)
   }
 
-  /** From feature level 5, a new account displaces an external user that has taken over a deleted name. */
+  /**
+   * Frees the user name if an externally authenticated user holds it and a local account is being registered under it.
+   * An external user is in this table only after reusing a deleted account's name. Needs feature level 5.
+   */
   #freeIfExternal(body: RegisterBody, index: LogIndex): void {
     const user = this.#users.get(body.username)
     if (user === undefined || accountOf(user) !== externalAccountId || accountOf(body) === externalAccountId)

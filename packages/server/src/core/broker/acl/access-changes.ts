@@ -68,7 +68,10 @@ export class AccessChanges {
     })
   }
 
-  /** A reset targets the literal rule if no placeholder rule exists, as in releases without placeholders. */
+  /**
+   * The key of the rule that a change targets. Earlier releases stored `{user}` and `{client}` as literal text, so a
+   * reset targets such a literal rule if no rule with those placeholders exists.
+   */
   #keyOf(change: AccessChange): AccessKey {
     const [key, literal] = [storedKeyOf(change), storedKeyOf({ ...change, literal: true })]
     const isLiteral = this.#verdictOf(key) === 'default' && this.#verdictOf(literal) !== 'default'

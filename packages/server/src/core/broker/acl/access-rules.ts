@@ -201,7 +201,10 @@ export class AccessRules {
     return !denied.some(isAbout) && (!isReserved || allowed.some(isAbout))
   }
 
-  /** A rule for `$sys/clients` slows down no other topic, since its messages are always checked. */
+  /**
+   * Whether the rules must be evaluated for this access. They always are for `$sys/clients`, so `restricts` can ignore
+   * the rules that allow that topic, and other topics keep their fast path.
+   */
   #needsRules(may: AccessKind, { rules }: Subject, name: string | undefined): boolean {
     return name === clientsTopic || this.restricts(may, rules)
   }
@@ -273,8 +276,8 @@ const noClusterRules = new AccessRules([], false)
 export function expandedRules(subject: Subject): SessionRule[] | undefined {
   if (subject.rules === undefined) return undefined
   return ownRules(subject.rules, 'subscribe').flatMap((rule): SessionRule[] => {
-    // The root uses these rules only to choose a group member, whose server checks each job again. A deny rule may
-    // therefore be omitted or narrowed.
+    // Use only the rule's first filter, and skip it if it cannot be stored. Weakening a deny rule this way is safe: the
+    // root uses these rules only to choose a group member, whose server checks each job again.
     const [filter] = filtersOf(rule, subject)
     if (filter === undefined || filter === clientsTopic || whyNoRuleFilter(filter) !== undefined) return []
     return [{ may: 'subscribe', filter, verdict: rule.isDenying ? 'deny' : 'allow' }]

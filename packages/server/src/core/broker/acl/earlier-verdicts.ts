@@ -1,6 +1,7 @@
 /**
- * A backlog must pass the ACLs at each message's index, long after their changes have left the log. Each subscribe rule
- * therefore carries its earlier verdicts in its row, which reaches the disk, snapshots and backups.
+ * A message in a backlog is checked against the ACLs that applied at its log index, even after those ACL changes were
+ * compacted out of the log. Each subscribe rule's row therefore lists the rule's earlier verdicts, which are saved with
+ * it on disk, in snapshots and in backups.
  */
 import { verdictOf, verdicts, type AccessRow, type LogIndex } from '@jwp/protocol'
 

@@ -22,7 +22,10 @@ export const keptResets = maxAccessRules
 /** The number of rules that one log entry forgets. They fit in an entry even with 64 publisher marks each. */
 export const forgottenPerEntry = 16
 
-/** The key of the summary row for forgotten rules. Read as a rule, it would apply to no user and no inbox. */
+/**
+ * The key of the row that summarises the deleted tombstones of reset rules. The row shares the table with real rules,
+ * so its key names a user and an inbox that no access can match.
+ */
 export const forgottenKey: AccessKey = {
   who: 'user:anonymous',
   may: 'publish',

@@ -90,8 +90,8 @@ export class Permissions implements TableProjection {
   }
 
   /**
-   * The merged version vector of the reset rules whose tombstones were deleted: each server's last change that those
-   * resets superseded.
+   * A version vector of the ACL changes that were superseded by resets whose tombstones have since been deleted. It has
+   * the latest such change of each server.
    */
   get forgottenUpTo(): readonly PublisherMark[] {
     return this.rowOf(forgottenKey)?.knows ?? []
@@ -154,8 +154,8 @@ export class Permissions implements TableProjection {
   }
 
   /**
-   * Returns the rule's row after a change. If the rule was reset and its tombstone deleted, an "allow" based on the old
-   * rule may not have seen the reset, so the reset wins.
+   * Returns the rule's row after a change. A late "allow" may be based on a rule that has since been reset, and whose
+   * tombstone is deleted. Its author may not have seen that reset, so the "allow" is applied as another reset.
    */
   #changedBy(change: AccessBody, mark: PublisherMark): AccessRow {
     const row = this.rowOf(change)

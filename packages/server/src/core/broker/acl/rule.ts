@@ -39,7 +39,8 @@ export function filtersOf({ filter, isDenying, levels }: Rule, subject: Subject)
     const texts = isPlaceholder(level) ? textsFor(levels, k, isDenying, subject) : [level]
     const slash = k === 0 ? '' : '/'
     if (texts.length === 0) return []
-    // There are at most two filters: one with a wildcard for every unsafe value, and one with the literal values.
+    // In a deny rule, a placeholder whose value is not one ordinary topic level can expand to both `+` and the value.
+    // Build at most two filters, not every combination: one with the wildcards and one with the values.
     if (texts.length > filters.length) filters = [filters[0]!, filters[0]!]
     for (let i = 0; i < filters.length; i++) filters[i] += slash + (texts[i] ?? texts[0]!)
   }

@@ -15,7 +15,8 @@ export interface DefaultAdapter<Effect> extends SessionListener {
 export interface Reliable {
   readonly filters: readonly string[]
   /**
-   * The last log index to which `filters` apply. Later messages may have other filters, so no reported gap may span it.
+   * The last log index to which `filters` apply. A gap that crosses this index must be reported in two parts, since the
+   * client may need different messages after it.
    */
   readonly upTo: LogIndex
   /** The only messages up to `upTo` that the client still needs, in ascending order. Undefined if it needs all. */

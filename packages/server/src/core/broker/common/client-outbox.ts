@@ -43,7 +43,7 @@ export class ClientOutbox<Effect = never> extends Outbox<Effect | ClientEffect> 
   }
 
   sendToClient(client: ClientId, given: ClientEvent): void {
-    // The text may repeat what an unauthenticated peer sent, and is read on terminals.
+    // Make control characters visible: `info` may quote an unauthenticated peer, and may be shown on a terminal.
     const event =
       'info' in given && given.info !== undefined ? { ...given, info: visibleText(given.info) } : given
     if (this.adapter?.owns(client) === true) this.adapter.send(client, event)

@@ -63,8 +63,8 @@ export interface NumberedSession {
   /** The stamp that orders this resumption among the session's others, or 0 if the session started here. */
   readonly stamp: number
   /**
-   * The log index that records the resumption. 0 if no entry is needed, since no other holder competes; undefined while
-   * pending.
+   * The index of the log entry that announces that the session has resumed on this server. Undefined while that entry
+   * is pending, and 0 if none is needed because no other client competes for the session.
    */
   toldAt: LogIndex | undefined
   /** Highest id received without a gap. */

@@ -15,7 +15,8 @@ export interface FilterRange {
 export interface ClientView {
   readonly subscriptions: readonly SubscriptionReport[]
   /**
-   * The client's lag is this number plus the messages in `unsent`. Negative if some of those are already acknowledged.
+   * Added to the number of messages in `unsent` to give the client's lag. It can be negative, to discount messages in
+   * those ranges that the client has already acknowledged.
    */
   readonly queued: number
   readonly unsent: readonly FilterRange[]

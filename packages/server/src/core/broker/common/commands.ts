@@ -42,7 +42,10 @@ export interface ConsumeRequest {
    * resume.
    */
   readonly consumer?: { readonly number: number; readonly generation: number } | undefined
-  /** The number of jobs that the member reclaims from its earlier membership before the join is confirmed. */
+  /**
+   * For a member that reconnects, the most jobs of its previous membership to hand back to it before the join is
+   * confirmed.
+   */
   readonly resumes?: number | undefined
 }
 

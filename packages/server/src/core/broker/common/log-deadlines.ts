@@ -1,6 +1,7 @@
 /**
- * Turns a timestamp into a deadline on the monotonic clock. Log time stands still while the log is ahead of every clock,
- * so a wait that has begun is never extended.
+ * Turns a log timestamp into a deadline on the monotonic clock. If the log's timestamps are ahead of every wall clock,
+ * they stand still, and a recomputed deadline would keep receding. The earliest deadline computed for each row is
+ * therefore kept.
  */
 import { unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
 import type { CommonParts } from './parts.js'

@@ -23,7 +23,10 @@ export interface Loss {
   readonly name?: string | undefined
 }
 
-/** Lets the folders below `history/` report discarded backlogs to it, so that it can count the lost messages. */
+/**
+ * Reports discarded backlogs to the history, which counts their lost messages. Declared here for the modules that may
+ * not import `history/`.
+ */
 export interface BacklogEnds {
   expire(cursors: Iterable<readonly [filter: string, after: LogIndex, ...unknown[]]>): void
   purge(filter: string): void

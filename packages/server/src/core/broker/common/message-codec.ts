@@ -32,7 +32,10 @@ export interface StoredMessage {
  */
 export const conflictsTopic = '$session/$conflict'
 
-/** A will stays pending until it is published, so a will that the ACLs deny is published to this unreadable inbox. */
+/**
+ * The topic for wills that the ACLs deny: an inbox that no client can read. Such a will must still be published
+ * somewhere, because it stays pending until then.
+ */
 export const deniedWillsTopic = '$session/$denied-will'
 
 interface User {

@@ -3,8 +3,8 @@ import { presenceFilter, type AccessKey, type AccessKind, type Verdict } from '@
 import { isSysFilter } from '@jwp/protocol/internal'
 
 /**
- * Stands for `$presence`. Older servers accept it as the inbox of a session that cannot exist, so a closed cluster can
- * allow presence during a rolling upgrade.
+ * How the filter `$presence` is stored. Older servers accept this form as the inbox of a session that cannot exist, so
+ * a cluster that denies by default can add a rule for presence during a rolling upgrade.
  */
 export const storedPresenceFilter = '$session/$presence'
 

@@ -189,8 +189,8 @@ export class Pages implements SessionListener {
     const before =
       slices[0]?.run.firstTimestamp ??
       (isBackward ? Math.min(start, newest + 1) : Math.min(start, newest) + 1)
-    // The next poll continues from the end of the scan, however old the last match is. A lagging server leaves the
-    // cursor unchanged.
+    // After the last page, the `after` cursor points to the end of the scan rather than to the last match, so that the
+    // next poll does not rescan. If this server is behind the client's cursor, that cursor is returned unchanged.
     const reached = slices.at(-1)?.run.lastTimestamp ?? (typeof command.after === 'string' ? start : 0)
     const after = isBackward
       ? Math.min(start - 1, newest)

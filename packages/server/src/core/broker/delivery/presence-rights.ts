@@ -7,8 +7,8 @@ import type { AccessRules } from '../acl/access-rules.js'
 import type { DeliveryParts } from './parts.js'
 
 /**
- * Sent instead of the online list. `onlineMore` stops libraries that do not know `presenceDenied` from treating it as
- * complete.
+ * Sent instead of the list of online users if the ACLs deny presence. Older client libraries ignore `presenceDenied`,
+ * so `onlineMore` is set to keep them from concluding that no user is online.
  */
 export const deniedList = { online: [], onlineMore: true, presenceDenied: true } as const
 

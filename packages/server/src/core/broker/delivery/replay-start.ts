@@ -45,13 +45,17 @@ export function beginningOf(
   const atTime = beginningAt(needs, since, end, wanted, knownGoneUpTo)
   if (atPosition === undefined) return { ...atTime, policiesUpTo: Infinity }
   const policiesUpTo = atPosition.after
-  // Within the archive, a time resolves only to the start of its batch.
+  // The request has both a time and a position, so start at the earlier one. They cannot be compared exactly if the
+  // position is in the archive, where a time resolves only to the start of a batch.
   return atTime.after <= atPosition.after && atPosition.after >= needs.log.base
     ? { ...atTime, policiesUpTo }
     : { ...atTime, ...atPosition, policiesUpTo, since: 0, after: Math.min(atTime.after, atPosition.after) }
 }
 
-/** Whether other servers are being asked for messages of this replay, which its confirmation would report as missed. */
+/**
+ * Whether this server is still asking other servers for messages that the replay needs. Confirming the subscription now
+ * would report those messages as missed.
+ */
 export function isAskingFor(needs: ReplayStartNeeds, from: ReplayStart, wanted: Filters): boolean {
   const { log, openReader } = needs
   const { epoch, index } = from
@@ -82,7 +86,7 @@ function beginningAfter(
   end: LogIndex,
   wanted: Filters,
 ): BeginningAt {
-  // A truncated position maps to the end of its epoch in this log.
+  // If the entry at the client's position was truncated, start after this log's last entry of the same epoch.
   const known = index === 0 ? 0 : needs.log.lastOf(epoch, index)
   const after = Math.min(known ?? 0, end)
   const reader = needs.openReader({ ...wanted, start: after, end })

@@ -58,7 +58,8 @@ export class Replay {
       start: last > 0 ? this.#after + 1 : this.#after,
       end,
       isBackward: last > 0,
-      // A replay from a position resumes a subscription, and retention policies do not limit that backlog.
+      // Retention policies hide only messages before the client's position. Later ones are the backlog of a resumed
+      // subscription, and are delivered even beyond those limits.
       policiesUpTo: request.policiesUpTo ?? (after === undefined ? Infinity : this.#after),
     })
   }

@@ -81,13 +81,15 @@ export class RetainedReads {
   }
 
   /**
-   * Whether the session's earlier messages are applied. The barrier has a different publisher, so it can overtake
-   * messages that were acknowledged as `held` or are being resent.
+   * Whether the messages that the client published before this read are applied. Waiting for the read's no-op entry
+   * does not ensure that: order is kept only per publisher, so the no-op can overtake messages that were acknowledged
+   * before their commit (`held`) or are being resent.
    */
   #hasOwnMessages({ client: { session }, afterId }: RetainedRead): boolean {
     const { sessions, log, queue } = this.needs
     if (session === undefined || sessions.appliedNumber(session.publisher) >= afterId) return true
-    // The log forgets the numbers of a session that has expired.
+    // The log forgets an expired session's sequence numbers, so also count the message as applied if it was received
+    // and neither the outbound queue nor the log knows it.
     const { publisher, receivedUpTo } = session
     return receivedUpTo >= afterId && !queue.has(publisher, afterId) && !log.has(publisher, afterId)
   }

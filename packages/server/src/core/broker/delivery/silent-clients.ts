@@ -59,7 +59,7 @@ export class SilentClients {
         forMs: Math.round(silentMs),
         username: client.member?.username ?? '',
       })
-      // Data written since the connection died is unread, whether or not the client acknowledges.
+      // Treat the timeout as a connection reset, so that the latest writes do not count as read.
       sessions.close(client, { isReset: true, reason: 'keep-alive-timeout' })
     } else if (silentMs >= limitMs / 2 && !client.isAsked) {
       client.isAsked = true

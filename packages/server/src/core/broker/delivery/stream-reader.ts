@@ -254,7 +254,8 @@ export class StreamReader implements LogProjection {
       const passed = backlog.position
       if (passed > stream.cursor) {
         const missed = backlog.takeGap()
-        // A client learns of new epochs from the lineage in the gap notice.
+        // Send a gap notice at an epoch boundary even if nothing was missed, since the notice tells the client of the
+        // new epochs.
         if (missed > 0 || passed === log.base || log.epochAt(passed) !== log.epochAt(stream.cursor)) {
           writer.write(stream, buffer)
           buffer = new EventBuffer()

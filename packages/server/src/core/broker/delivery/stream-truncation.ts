@@ -31,7 +31,8 @@ export class StreamTruncation implements LogProjection {
     for (const stream of streams.all) {
       if (stream.format === 'positioned' && stream.cursor > common && epoch !== undefined)
         this.#notify(stream, epoch, common)
-      // Delivered entries that were compacted here may reappear at other indexes of the new log.
+      // Messages that were delivered and then compacted out of the old log may reappear at other indexes of the new
+      // log. Remember their sequence numbers, so that they are not delivered twice.
       if (stream.format === 'plain' && stream.cursor > common && stream.cursor >= log.base)
         remember(stream, droppedBefore)
       stream.furthest = Math.max(stream.furthest, stream.cursor)
@@ -55,7 +56,10 @@ export class StreamTruncation implements LogProjection {
   }
 }
 
-/** Up to `end` the log is unchanged, so the backlog still omits what the client has confirmed or was offline for. */
+/**
+ * Clips the stream's backlog and skipped ranges to `end` after a log truncation. They stay valid up to that index,
+ * since that part of the log is unchanged.
+ */
 function limitBacklog(stream: Stream, end: LogIndex): void {
   stream.skippedRanges = stream.skippedRanges
     .filter(([from]) => from < end)

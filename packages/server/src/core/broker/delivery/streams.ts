@@ -66,7 +66,8 @@ export class Streams implements SessionListener {
   drained(client: ClientId): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
-    // The buffered data counts as written now.
+    // Data that waited in the full socket's buffer has only just been sent, so record the current time as its write
+    // time.
     stream.times.truncateTo(stream.before)
     stream.times.wrote(stream.cursor, this.needs.time.nowMs)
     stream.blocked = false

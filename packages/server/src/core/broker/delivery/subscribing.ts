@@ -39,8 +39,8 @@ export class Subscribing implements SessionListener {
 
   /**
    * Replaces the connection's subscriptions after a login.
-   * @param at where delivery begins
-   * @param wholeAfter the index after which no range is skipped
+   * @param at the log index at which delivery begins
+   * @param wholeAfter the log index after which delivery is continuous, with no offline period left to skip
    */
   begin(
     client: ClientState,
@@ -52,8 +52,8 @@ export class Subscribing implements SessionListener {
     const { topicReaders, permissions } = this.needs
     topicReaders.forget(client.id)
     const durable = this.#durableOf(client)
-    // Filters that the ACLs allowed at the log index `wholeAfter` stay subscribed until delivery reaches the change
-    // that denies them.
+    // Check the filters against the ACLs as of `wholeAfter`, not the current ones. A filter that was denied later is
+    // unsubscribed when delivery reaches that ACL change.
     const denied = this.#deniedOf(client, [...new Set([...filters, ...durable])], permissions.at(wholeAfter))
     topicReaders.add(
       client.id,
@@ -151,7 +151,8 @@ export class Subscribing implements SessionListener {
     if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past, from !== undefined)
     topicReaders.add(client.id, allowed)
     if (from !== undefined) this.needs.durableCursors.replays(client, allowed)
-    // A client that reconnects while it creates a durable filter repeats the request, and still needs the retained messages.
+    // Let these filters match messages from before they became durable. A client that reconnects while creating a
+    // durable filter repeats its request, and still needs the filter's retained messages.
     if (past !== undefined && !client.features.tracksCursors)
       this.needs.streams.continueAfterReplay(client.id, allowed)
     this.#answer(client, 'subscribed', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
@@ -265,8 +266,9 @@ export class Subscribing implements SessionListener {
   }
 
   /**
-   * Returns the indexes of the new durable filters' retained messages in (`after`, `upTo`]. The stream delivers them in
-   * log order. If the replay sent them early, clients would discard their publishers' older messages as duplicates.
+   * Returns the log indexes of the new durable filters' retained messages in (`after`, `upTo`], so that the stream can
+   * deliver them in log order. They must not be sent earlier: clients deduplicate by each publisher's highest sequence
+   * number, and would discard that publisher's older messages.
    */
   #retainedBetween(
     client: ClientState,

@@ -18,7 +18,10 @@ export interface DurableBacklog {
    * filters start here.
    */
   readonly confirmedUpTo?: LogIndex
-  /** Ascending indexes of retained messages that precede the start of a new filter. All current filters apply to them. */
+  /**
+   * The ascending log indexes of retained messages that a new durable filter must get although they precede its start.
+   * At these indexes, all of the client's current filters apply.
+   */
   readonly retainedAt?: readonly LogIndex[]
 }
 

@@ -50,8 +50,8 @@ export function applyDelivered(
   if (!state.isOwnerServer(server)) return
   setServerRow(server, {
     covers: Math.max(upTo, state.serverRow(server)?.covers ?? 0),
-    // Store the reported offset even if it is lower than before: connections that it covers for the first time may not
-    // have got further.
+    // The server reports one offset for its connections. Store it even if it is lower than the previous one, since it
+    // may include new connections that are further behind.
     delivered: resolve(at),
     behind: behind.map(([number, position]) => [number, resolve(position)] as const),
   })

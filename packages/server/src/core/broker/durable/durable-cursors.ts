@@ -1,11 +1,11 @@
 /**
- * Logs the cursors of durable subscriptions. A subscription normally follows its device's cursor, which costs no log
+ * Logs the cursors of durable subscriptions. A subscription normally shares its device's cursor, which costs no log
  * entry. A subscription that is not being read is "held": it gets its own cursor, which is logged before the device's
  * cursor passes it.
  *
- * The device's cursor is that of its furthest connection. A connection does not receive a filter that another
- * connection created after its login. Such a filter is therefore held from the start, and filters stay held while the
- * device has several connections.
+ * If a device has several connections, its cursor is that of the one furthest ahead. That connection does not receive
+ * the messages of a subscription that another connection created after its login, so the shared cursor could skip them.
+ * Such a subscription is therefore held from the start, and stays held while the device has several connections.
  */
 import {
   maxPositionTerms,
@@ -88,8 +88,8 @@ export class DurableCursors {
   }
 
   /**
-   * Gives new filters their own cursors if the device's cursor could skip their messages. Call directly after
-   * publishing the entry that creates them.
+   * Gives new durable filters their own cursors if the device's shared cursor could move past their undelivered
+   * messages. Call directly after publishing the log entry that creates the filters.
    * @param at the log index at which the filters begin. It may be behind the device's cursor while the stream delivers
    * another filter's backlog.
    */
@@ -108,7 +108,8 @@ export class DurableCursors {
    * @returns the cursors of the filters that another connection created earlier
    */
   created(client: ClientState, filters: readonly string[], at: LogIndex): readonly DurableFilter[] {
-    // Another connection may have logged in meanwhile.
+    // Check again whether the filters need their own cursors, since the device may have opened another connection
+    // meanwhile.
     this.creating(client, filters, at)
     const row = this.#rowOf(client)
     const asked = new Set(filters.filter((filter) => !this.#served.get(client)?.has(filter)))
@@ -117,8 +118,8 @@ export class DurableCursors {
     )
     for (const [filter] of behind) asked.delete(filter)
     this.#serve(client, asked, 'implied')
-    // A confirmation that arrived while the entry was in flight has not moved the filter's cursor, and may be the
-    // client's last.
+    // Reapply the client's latest confirmation. If it arrived while the filters were being created, it did not move
+    // their cursors, and the client may never send another.
     const [index = 0, epoch] = this.#confirmed.get(client) ?? []
     if (index > at && this.needs.log.epochAt(index) === epoch) this.#hold(client, index, [])
     return behind
@@ -162,8 +163,8 @@ export class DurableCursors {
       else if (served.get(filter) === 'implied' && !positions.has(filter)) positions.set(filter, index)
     if (positions.size === 0) return index
     const known = this.#known(client)
-    // A filter keeps its own cursor while that is behind the device's. The table would ignore a request to follow the
-    // device again, and later confirmations would not repeat it.
+    // A filter keeps its own cursor while that is behind the device's cursor. A request to share the device's cursor
+    // again would be ignored by the presence table at this point, and would not be repeated later.
     const staysHeld = (filter: string, after: LogIndex): boolean =>
       row?.held?.includes(filter) === true && after < row.cursor
     const changes = [...positions]
@@ -237,9 +238,9 @@ export class DurableCursors {
 const isShared = (row: PresenceRow | undefined): boolean => (row?.connections.length ?? 0) > 1
 
 /**
- * The index up to which other instances of the device have handled this filter. One that disconnected while this one
- * was online has handled every filter without its own cursor up to the device's cursor. Giving the filter its own
- * cursor must not move it back.
+ * The log index up to which the device's other connections have handled this filter, or 0. A connection that has since
+ * closed may have advanced the device's cursor, and with it every filter that shares that cursor. If such a filter gets
+ * its own cursor, it must not start further back.
  */
 function handledByOthers(row: PresenceRow | undefined, filter: string): LogIndex {
   if (row === undefined || row.held?.includes(filter) === true) return 0

@@ -6,8 +6,10 @@ import type { DurableBacklog } from './backlog-section.js'
 import { durableCursors } from './rows.js'
 
 /**
- * The filters whose cursors differ from the start of delivery, for a client that tracks cursors.
- * @param lostAfter the backlog after this index has expired, which each subscription reports when it is opened
+ * The cursors to report at login to a client that tracks each durable filter separately: those that differ from `at`,
+ * where delivery starts.
+ * @param lostAfter set if part of the backlog has expired: the index at which the loss begins. All cursors are then
+ * listed, so that the client can report the loss for each subscription.
  */
 export function cursorsAtLogin(
   row: PresenceRow | undefined,
@@ -24,9 +26,9 @@ export function cursorsAtLogin(
 
 /**
  * Builds the backlog that a returning device's stream delivers.
- * @param choice the filters of the login
- * @param row the device's row, or undefined if the client itself replays the filters that have their own cursors. The
- * row supplies the device's cursor for a resumed session, whose backlog is only a position.
+ * @param choice the filters that the client gave at login
+ * @param row the device's presence row, which supplies the device's cursor if the backlog lacks it, as in a resumed
+ * session. Undefined if the client itself replays the filters that have their own cursors.
  */
 export function durableBacklogOf(
   { skippedRanges, cursors, confirmedUpTo }: Backlog,

@@ -136,12 +136,14 @@ export function heldStart({ durable, held }: Pick<PresenceRow, 'durable' | 'held
 }
 
 /**
- * After a partition heals, a device's first login may be ordered after messages sent to it. If the row reflects only
- * that login, its cursor moves back to the start of the subscription.
+ * Moves the device's cursor back to `after`, the start of a new subscription, if only the device's first login has set
+ * that cursor. When a partition heals, that login may be ordered after messages that the subscription should get, and
+ * the cursor would skip them.
  *
- * That login may have ended, if its server was declared gone during the partition. A later login that received nothing
- * leaves the same row, so this applies only if no other filter would redeliver messages. With the offline policy `all`,
- * broadcasts may be duplicated, which is preferable to a loss.
+ * The login may have ended, if its server was declared gone during the partition. The row then looks the same as after
+ * a later login that received nothing, so the cursor moves only if the device has no other durable filter, whose
+ * messages would be repeated. With the offline policy `all`, broadcasts may be duplicated, which is preferable to a
+ * loss.
  */
 function knownSince(row: PresenceRow, after: LogIndex): PresenceRow {
   const { cursor, windows, connections, durable } = row

@@ -14,8 +14,9 @@ export function createGroups(
   },
 ) {
   const groupOperations = new OperationBatcher<Operation>(needs, 'group', operationsShape)
-  // Log group operations first. Otherwise a new stored shared subscription would keep an unused group alive, and the
-  // joining member would get its old jobs.
+  // Log each turn's group operations before its MQTT session operations. Otherwise a new shared subscription would be
+  // stored before its member joins, an abandoned group of that name would seem to be in use, and the member would get
+  // that group's old jobs.
   needs.sessionOperations.follows = groupOperations
   const base = { ...needs, groupOperations }
   const members = new Members(base)

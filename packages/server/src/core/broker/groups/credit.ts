@@ -119,9 +119,9 @@ export class Credit {
   }
 
   /**
-   * How many jobs suspected of crashing workers, including this one, may share a member: half its capacity, halved
-   * again with each attempt, down to one on the second-last attempt. Other jobs use the remaining capacity. Infinity if
-   * the job is unrestricted.
+   * For a job that is suspected of crashing workers, the most suspect jobs that its member may hold at once, including
+   * this one. The limit starts at half the member's capacity, halves with each further attempt, and is 1 from the
+   * second-last attempt on. Returns Infinity if no limit applies to the job.
    */
   #maxSuspects({ capacity }: MemberRow, { isSuspect, attempt }: Job): number {
     const { maxAttempts } = this.group.row

@@ -53,8 +53,8 @@ export class GroupChanges {
 
   #withGroups(request: number, name: string, done: string, change: (named: readonly Group[]) => void): void {
     const { groups, ownEntries, outbox } = this.needs
-    // Wait for a no-op entry to be applied, so that the groups table is current. If a group exists, the cluster's
-    // feature level already allows `group` entries.
+    // Wait for a no-op entry to be applied, so that the groups table is current. The feature level needs no check,
+    // since a group exists only if `group` entries are already allowed.
     ownEntries.publish('barrier', new Uint8Array(0), () => {
       const named = [...groups.all.values()].filter(({ row }) => row.name === name)
       if (named.length > 0) return change(named)

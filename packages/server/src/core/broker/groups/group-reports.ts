@@ -96,7 +96,8 @@ export class GroupReports {
     if (isCounted && lost === 0) return counted
     const reader = openReader({ filters: [filter], broadcasts: false, start: cursor, end: Infinity })
     const { count, isFinal } = reader.count()
-    // Other servers may have jobs that this one has evicted.
+    // The local count omits jobs that this server has evicted but others still have, so also consider the running
+    // count.
     if (isCounted) return Math.max(count, counted - lost)
     const mayLack = cursor < log.base && remoteReads.isPossible(true)
     const lacking = mayLack

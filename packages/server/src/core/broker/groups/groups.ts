@@ -278,7 +278,8 @@ export class Groups extends GroupRows {
     const leases = [...group.leasesOf(member)]
     if (away !== undefined && row.consumer !== undefined && leases.length > 0) {
       const absent = { ...row, capacity: 0, away, awayAt: entry.timestamp }
-      // Losing the member's server does not turn a planned move into a failure.
+      // A member that is already absent keeps its reason, unless the new one is a redirect. A redirected member must
+      // not count as failed when its former server is then lost.
       if (row.away === undefined || away === 'moved') this.set(index, group.id, ['m', member], absent)
       return
     }

@@ -17,7 +17,10 @@ import { levelFive } from '../common/level-five.js'
 
 export interface NextJobs {
   readonly jobs: readonly { readonly index: LogIndex; readonly topic: string }[]
-  /** Expired messages and requests, and the dead letters of another group of this name. */
+  /**
+   * The log indexes of messages that must not become jobs: expired messages and requests, and dead letters that belong
+   * to another group of the same name.
+   */
   readonly skipped: readonly LogIndex[]
   /** The search has covered the range (`from`, `to`], which contains no other jobs. */
   readonly from: LogIndex
@@ -80,7 +83,7 @@ export function readJobs(
   const end = Math.min(needs.log.base, indexes.at(-1) ?? 0)
   const pick = (asks: Asks): Picked | undefined => {
     const reader = openJobs(needs, isRevived ? deadLettersOf(row) : row, (indexes[0] ?? 1) - 1, end, asks)
-    // A worker needs permission for the original, not for its dead letter.
+    // Skip the ACL check for requeued dead letters here. They are checked below, against their original topics.
     return reader.pick(indexes, isRevived ? undefined : client)
   }
   // Try the local history first. Finished jobs between the leased ones may be gone here, which is no reason to wait for

@@ -1,7 +1,7 @@
 /**
- * A purge covers the dead letters up to its own timestamp. A purged job can still become a dead letter while the purge
- * is in flight, or on the other side of a partition. The root finds such dead letters and purges them too, as well as
- * those whose topic was too long to include the original topic.
+ * Purges the dead letters that a purge of their original messages has missed. A purge covers dead letters only up to
+ * its own timestamp, but a job can become one later: while the purge is in flight, or on the other side of a partition.
+ * It also misses a dead letter whose topic omits the original topic for being too long. The root finds both kinds.
  */
 import { filterMatches, type LogIndex, type LogRun, type PurgeBody, type Timestamp } from '@jwp/protocol'
 import type { Slice } from '../history/storage/chunks.js'
@@ -52,8 +52,8 @@ export class LateDeadLetters {
   }
 
   /**
-   * A purge also removes the topic's earlier dead letters, so republish them, except those that have already been
-   * retried.
+   * Republishes the dead letters that must survive, since purging one dead letter removes all earlier ones on its
+   * topic. Those that have already been retried are left out.
    */
   #republishOthers(topic: string, before: Timestamp): void {
     const { groups, commit, ownEntries } = this.needs

@@ -241,15 +241,16 @@ export class Members implements SessionListener {
       const isSuperseded =
         (group?.holderOf(consumer)?.[1].generation ?? 0) > (request.consumer?.generation ?? 0)
       const whyNot = isSuperseded ? superseded : this.#whyNotJoin(client, request)
-      // The membership is missing from the table but not refused, so this server was wrongly declared gone or a
-      // snapshot has replaced the table. Join again.
+      // The table does not list this member as connected. Unless the join is refused, that means that this server was
+      // wrongly declared gone or a snapshot has replaced the table, so join again.
       if (whyNot === undefined) this.#logJoin(membership)
       else this.#end(membership, whyNot)
       return false
     }
     if (membership.isRetiring) return this.#advanceRetiring(membership, group)
     if (!membership.isConfirmed) {
-      // Hand over reclaimed jobs first: the confirmation tells a resuming member that it has no others left to settle.
+      // Give a reconnecting member its earlier jobs before confirming the join. The member assumes that it no longer
+      // holds any job that has not come back by then.
       const { resumes } = request
       if (resumes !== undefined && this.#deliverLeases(membership, group, resumes) === 'waiting') return false
       membership.isConfirmed = true

@@ -1,6 +1,6 @@
 /**
- * Jobs whose acknowledgement the root has ordered, but not yet applied. An assignment follows them in the log, so it may
- * use their capacity without waiting for their commit.
+ * Tracks job acknowledgements that are in the root's log but not yet applied. Any new assignment comes after them in
+ * the log, so the root can reuse the capacity that they free without waiting for their commit.
  */
 import type { LogIndex } from '@jwp/protocol'
 import { bodyOf } from '../common/keyed-table.js'

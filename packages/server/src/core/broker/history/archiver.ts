@@ -181,14 +181,17 @@ export class Archiver implements LogProjection {
     this.needs.archive.ages.truncateTo(this.needs.log.lastTimestamp)
   }
 
-  /** A snapshot replaces a log whose archived part may be from the other side of a partition. */
+  /**
+   * Call when a snapshot replaces the log. If the two logs have diverged, discards the loss records and message ages
+   * that refer to the old log's diverged part.
+   */
   restart({ common, commonWithRoot = common, base }: Restart): void {
     const { archive, log, time } = this.needs
     this.#pausedUntilMs = time.nowMs + catchUpMs
     archive.revision++
     if (common >= log.base) return
-    // Keep the loss records up to `commonWithRoot`: those entries are not archived again, so their removals would not
-    // be recorded again.
+    // Keep the loss records up to `commonWithRoot`, where the old log diverges from the root's. Entries up to there are
+    // not archived again, so nothing would recreate those records.
     archive.topics.truncateTo(commonWithRoot)
     archive.forgotten.truncateTo(commonWithRoot)
     archive.ages.truncateTo(base.lastTimestamp)
@@ -248,8 +251,8 @@ export class Archiver implements LogProjection {
   }
 
   /**
-   * Builds the retention rules. On disk, the archive is ahead of the log's base, so they must cover subscribers that
-   * wait for that part too.
+   * Builds the rules that decide which messages the archive keeps. With a disk, messages are archived before the log
+   * drops them, so the rules must consider waiting subscribers up to the end of the archive, not just up to `upTo`.
    */
   #rules(upTo = this.needs.log.base, old?: OldEntries): Rules {
     const { archive } = this.needs
@@ -347,8 +350,8 @@ export class Archiver implements LogProjection {
     const span: Span = { first, index, timestamp: last.run.lastTimestamp, parts }
     const all = amountOf(slices)
     const keeps = rules.keeps(topic, span, newer)
-    // Counting the messages above QoS 0 reads each one, so skip it if all messages are dropped and no MQTT session is
-    // waiting.
+    // Counting the messages above QoS 0 means reading every message. If all are being dropped and no MQTT session is
+    // waiting for them, use the total as an upper bound instead.
     const some =
       keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
         ? { count: all.count, index: rules.lastReliableOf(slices) }

@@ -32,7 +32,10 @@ export class Barrier {
     if (!this.#isInFlight()) this.#begin()
   }
 
-  /** After the timeout, all waiters have been answered. A lost entry must not block later barriers. */
+  /**
+   * Whether a barrier entry is pending. One that has timed out does not count, so that a lost entry cannot block later
+   * barriers. Its waiters have timed out too.
+   */
   #isInFlight(): boolean {
     const { time, options } = this.needs
     return this.#begunMs !== undefined && time.nowMs - this.#begunMs < options.timing.decideWithinMs

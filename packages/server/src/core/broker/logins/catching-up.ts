@@ -89,7 +89,8 @@ export class CatchingUp {
   #hasCaughtUpWith(lineage: Lineage | undefined): boolean {
     const { log, commit, role, loads } = this.needs
     const { applied } = commit
-    // A new client has no position, and would treat the whole log as new.
+    // A new client has no log position, so it waits until this server has caught up with the cluster. Otherwise it
+    // would get old messages as new ones.
     if (lineage === undefined) return loads.hasCaughtUp() && !this.needs.quarantine.isOn
     if (lineageEnd(lineage) <= applied || commonPrefix(lineage, log.lineageUpTo(applied)) < applied)
       return true

@@ -63,14 +63,14 @@ export class Dismissals implements LogProjection {
 
   truncateTo(): void {
     const { sessions, memberRights } = this.needs
-    // Truncating a deletion returns the name and its messages to the previous owner, so disconnect the new owner until
-    // the deletion is logged again.
+    // If an account's deletion was truncated, its user name and messages belong to that account again. Disconnect a
+    // client that has since registered the same name; it can return once the deletion is logged again.
     this.#dismiss(
       (member, client) => member === client.member && memberRights.whyNot(member)?.code === 'name-taken',
       [...sessions.all()],
       unavailable('this server is rejoining its cluster, log in again'),
     )
-    // Users whose bans or deletions were truncated may log in again, so record the current clients for a later recheck.
+    // Record the connected clients, so that they are rechecked if the new log gives their user name to another account.
     this.#recordClients()
   }
 
@@ -90,7 +90,11 @@ export class Dismissals implements LogProjection {
       }
   }
 
-  /** @param reason replaces the account's refusal, and also ends a session that has just changed its own password */
+  /**
+   * Disconnects the matching clients whose logins are no longer valid.
+   * @param reason the refusal to send instead of the usual one. If given, a client that has just changed its own
+   * password is not spared.
+   */
   #dismiss(
     matches: (member: Member, client: ClientState) => boolean,
     clients = [...this.needs.sessions.all()],

@@ -63,8 +63,8 @@ export class ExternalAccounts {
   }
 
   /**
-   * Admits an external user. The log keeps no state for a deleted name until it is registered again, so for such a name
-   * this first publishes a registration that matches no password.
+   * Admits an externally authenticated user. If the name belonged to a deleted account, the tables ignore it until it
+   * is registered again, so this first publishes a placeholder registration that matches no password.
    */
   admit(member: Member, asked: Omit<Applicant, 'wrong'>): void {
     const { directory, registration } = this.needs

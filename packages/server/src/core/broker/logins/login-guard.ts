@@ -9,14 +9,17 @@ import type { ClientState } from '../common/client-state.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /**
- * The failure limit of an address, as a multiple of that of a name. Beyond it, only names without failures are checked.
+ * An address may have this many times as many failed logins as a single user name. Beyond that, it may try only names
+ * that have no recent failures.
  */
 const namesPerAddress = 10
-/** An address over its failure limit may use only one in this many of its concurrent logins for unknown names. */
+/**
+ * Once an address is over its failure limit, its limit of concurrent logins is divided by this for unknown user names.
+ */
 const unknownShare = 8
 /**
- * Buckets per kind; the least recently failed is evicted. Only existing names count, so forcing an eviction takes this
- * many failures with real user names.
+ * The most failure counters in each table. The one whose last failure is oldest is evicted. Only existing user names
+ * get a counter, so an attacker needs this many failures with real names to force one out.
  */
 const maxBuckets = 10_000
 const minuteMs = 60_000
@@ -65,9 +68,12 @@ interface Failures {
 }
 
 export class LoginGuard {
-  /** First failures of a password. They throttle passwords that have not failed yet. */
+  /**
+   * Counts each wrong password only the first time that it is tried. These counts throttle attempts with a new
+   * password.
+   */
   readonly #guesses: Failures
-  /** All failed logins. They throttle only passwords that have failed before. */
+  /** Counts every failed login. These counts throttle only attempts that repeat a password which has already failed. */
   readonly #all: Failures
   /** Hashes of address, name and password, ordered by last failure. */
   readonly #wrong = new Set<string>()
@@ -135,7 +141,10 @@ export class LoginGuard {
     }
   }
 
-  /** An unregistered name that is admitted counts as a guess, but only once: a whole fleet may share it. */
+  /**
+   * Call when a client with an unregistered name is admitted as `anonymous`. This counts as a failed guess, but only
+   * once for the same credentials, since a whole fleet may share them.
+   */
   triedUnknown(client: ClientState, username: string, secret: string): void {
     if (!this.#wrong.has(this.#hashOf(client.addressGroup ?? '', username, secret)))
       this.failed(client, username, false, secret)

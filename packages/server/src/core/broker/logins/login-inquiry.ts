@@ -71,8 +71,8 @@ export class LoginInquiry {
     if (salt !== undefined && this.#triedSalts.size < maxOfferedSalts) return this.#askWith(salt)
     if (salts.length > 0 && !busy) this.#floodResult = { found: 'other-secret' }
     else if (busy) this.#floodResult = { found: 'no-answer', info: 'too many logins at once' }
-    // A server returned a salt for this name, but none knew the name when the hash was checked. Its registration is
-    // being moved to another log.
+    // A server knew this user in the first round, which fetched the salt, but none did in the second. The registration
+    // must have been truncated, and is waiting to be logged again.
     else if (saltAsked !== undefined)
       this.#floodResult = { found: 'no-answer', info: 'the cluster is recovering from a failure' }
     else this.#floodResult = { found: 'unknown' }

@@ -234,8 +234,8 @@ class LoginAttempt {
           ? numbered.holderOf(resume, member.username)
           : undefined,
       admit: () => this.#admit(member),
-      // A client without negotiated features gets a login confirmation before the redirect. Others are only redirected:
-      // no session has begun here.
+      // A client without JWP's protocol extensions expects a login confirmation before the redirect. Other clients get
+      // only the redirect, since no session has begun here.
       sendOn: () => {
         this.#move('sent-on')
         if (this.#features.isNegotiated) return
@@ -318,7 +318,8 @@ class LoginAttempt {
       lineage,
       () => this.#decide(),
       () => {
-        // The session depends on entries that the backup lacks. The library matches "predates the restore".
+        // Refuse a session that has seen entries which a restore from backup has discarded. The client library
+        // recognises this error by the text "predates the restore".
         const made = lineage && restoredApart(lineage, log.lineage)
         if (made !== undefined)
           return this.#refuse(
@@ -328,7 +329,8 @@ class LoginAttempt {
             ),
           )
         tracker.leave(client.id)
-        // The client resumes, so its backlog treats it as never offline.
+        // The client is resuming, so log its login as a continuation: the time since its disconnect does not count as
+        // offline.
         if (isNamed) tracker.arrive(client, recipientOf(member.username, member.device), { again: true })
         this.#enter(member, welcome.startOf(client, this.#request))
       },
@@ -337,7 +339,8 @@ class LoginAttempt {
 
   #enter(member: Member, start: DeliveryStart | undefined): void {
     const { decisions, welcome, memberRights } = this.needs
-    // The account or the name's owner may have changed meanwhile. A retry gets the exact reason.
+    // The account may have changed, or the name been registered, while the login was pending. Refuse with a temporary
+    // error; the client's next attempt gets the specific one, if any.
     const name = this.#unknownName
     if (memberRights.whyNot(member) !== undefined || (name !== undefined && this.needs.directory.find(name)))
       return this.#refuse(unavailable(`the account ${name ?? member.username} has just changed, try again`))

@@ -23,8 +23,9 @@ export interface NumberedSessionsNeeds extends PlacementParts {
 }
 
 /**
- * The highest sequence number that a client may claim for a forgotten session. Beyond it, the client library can no
- * longer resend its first message, and begins a new session.
+ * When the cluster has no record of a resuming session, the client's own last sequence number is trusted up to this
+ * limit. Beyond it, the client library no longer has the session's first message to resend, and begins a new session
+ * instead.
  */
 const maxClaimedNumber = 65_536
 
@@ -36,7 +37,10 @@ export class NumberedSessions {
     return isPublisherOf(this.#idOf(resume, username), resume.publisher)
   }
 
-  /** The request under the user's authenticated name. A session created for the claimed name is carried over. */
+  /**
+   * Replaces the user name that the client sent with the one that authentication returned. If the client resumes a
+   * session that was issued under the name it sent, the session moves to the authenticated name.
+   */
   renamed(request: LoginRequest, username: string): LoginRequest {
     const { resume, username: claimedName } = request
     if (resume === undefined || claimedName === username || !this.isOwn(resume, claimedName))
@@ -51,8 +55,8 @@ export class NumberedSessions {
   }
 
   /**
-   * Closes the session's previous connection. Its logout must be logged first, with its unhandled backlog; if it still
-   * seemed alive, the new connection would get only new messages.
+   * Closes the session's previous connection, so that its logout, which records how far it had read, is logged before
+   * the new login. If it still seemed alive, the new connection would get only new messages and no backlog.
    */
   takeOver(client: ClientState, resume: Resume, { username, holder }: LoginRequest): void {
     const before = this.holderOf(resume, username)
@@ -107,17 +111,18 @@ export class NumberedSessions {
     const { sessions, expiredPublishers, log } = this.needs
     if (resume === undefined) return 0
     const applied = sessions.appliedNumber(publisher)
-    // For an HTTP idempotency key the server assigns the sequence number, so use only the expiries that all servers
-    // know of.
+    // A publish-only client, such as an HTTP request with an idempotency key, gets its sequence number from the server.
+    // Every server must choose the same number for a retry, so use only the replicated records of expired sessions.
     if (!client.capabilities.receivesMessages)
       return applied > 0 ? 0 : expiredPublishers.duplicatesUpTo(publisher)
-    // The log may hold an expiry that is not applied yet.
+    // The applied state still has the session. If the end of the log does not, the session has expired in an entry that
+    // is not applied yet.
     if (applied > 0) return log.has(publisher, 1) ? 0 : applied
     const known = expiredPublishers.lastNumberOf(publisher)
     if (known > 0 || resume.lineage === undefined || placedUpTo === 0 || placedUpTo > maxClaimedNumber)
       return known
-    // Trust the client's number if this log acknowledged its messages so long ago that even the session's expiry may be
-    // forgotten.
+    // There is no record of the session. Trust the client's own sequence number if its position is in this log, and is
+    // so old that the record of the session's expiry may have been dropped.
     const seenUpTo = lineageEnd(resume.lineage)
     const isOfThisLog = commonPrefix(resume.lineage, log.lineage) === seenUpTo
     return isOfThisLog && expiredPublishers.mayLackAfter(seenUpTo) ? placedUpTo : 0

@@ -38,7 +38,7 @@ export class SessionAdmission {
     const { persistent, wallClock, log, random } = this.needs
     const nowMs = Math.max(Math.floor(wallClock.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
     const knownMs = Math.floor(Math.max(persistent.sessions.get(key)?.stamp ?? 0, previous) / 1_024)
-    // The low digits tell apart servers that take the same millisecond.
+    // The random low bits break ties between servers that create a stamp in the same millisecond.
     return Math.max(nowMs, knownMs + 1) * 1_024 + random.below(1_024)
   }
 
@@ -60,7 +60,8 @@ export class SessionAdmission {
     const isNew = (row?.expiryMs ?? 0) === 0
     const willBytes = will === undefined ? 0 : heapCosts.mqttWill(will)
     const isDelayed = (will?.delayMs ?? 0) > 0
-    // A device must be able to reconnect with a will, even while its previous will is still stored.
+    // A reconnecting client's will needs no quota if it is small. Otherwise its previous will, which may still be
+    // stored, could keep it from reconnecting.
     const isReturning = isDelayed ? !isNew : persistent.get(key, 'w', row?.stamp) !== undefined
     const bytes = heapCosts.mqttSession(username, shownId)
     const needed = [

@@ -12,8 +12,8 @@ import type { Member, TicketRow } from '../common/client-state.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /**
- * A user with more connections than tickets costs a server at most one password hash, after which the password is
- * cached.
+ * The most login tickets kept per user. Further connections cost each server at most one password hash, since the
+ * verified password is then cached.
  */
 export const maxTicketsPerUser = 16
 /** A ticket takes about 200 to 400 bytes. */
@@ -29,8 +29,8 @@ const hashPattern = /^[0-9a-f]{48}$/
 interface TicketFields {
   readonly tickets?: readonly TicketRow[]
   /**
-   * The publishing server's log begins after this index, so it asks the others to announce again the older tickets
-   * still in use.
+   * Asks the other servers to announce again the tickets that were logged up to this index and are still in use. The
+   * requesting server lacks them, because its log begins after that index.
    */
   readonly ticketsUpTo?: LogIndex
 }

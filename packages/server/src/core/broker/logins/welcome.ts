@@ -131,8 +131,9 @@ export class Welcome {
               ),
             }),
       })
-      // A client that resumes from a position confirms for itself what it has handled. A client may also die before it
-      // reads the loss notice, so that is repeated until it confirms something.
+      // Record the start of delivery as the client's offset, unless the client resumes from a position and confirms its
+      // offset itself. If messages were lost, record the index before the loss: the client may die before reading the
+      // loss notice, which is then repeated at its next login.
       if (!features.confirmsDelivery || resume?.lineage === undefined)
         tracker.begins(client.id, missed > 0 ? start.lost!.after : at)
       const { device } = member

@@ -83,6 +83,6 @@ function countOnce(filters: readonly ReadonlySet<ClientId>[]): number {
   const sizes = filters.map(({ size }) => size)
   const sum = sizes.reduce((all, size) => all + size, 0)
   if (sizes.length < 2) return sum
-  // Above the limit, this omits subscribers that have only the smaller filters.
+  // If there are too many subscribers to deduplicate, use the largest set's size as a lower bound.
   return sum > maxCompared ? Math.max(...sizes) : new Set(filters.flatMap((each) => [...each])).size
 }

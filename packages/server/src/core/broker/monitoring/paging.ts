@@ -33,7 +33,10 @@ export class PageCollector<Item> {
     return this.#last === undefined || this.#compare(key, this.#last) <= 0
   }
 
-  /** True: no item with this value and a name that begins like this can be on the page. It allocates nothing. */
+  /**
+   * Whether every item with this sort value and name prefix comes after the end of the page. Unlike `admits`, this
+   * needs no key to be allocated.
+   */
   isBeyond(value: SortKey[0], name: string): boolean {
     const last = this.#last
     if (last === undefined) return false

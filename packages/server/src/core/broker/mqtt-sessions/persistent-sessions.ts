@@ -1,6 +1,7 @@
 /**
- * Projection of the sessions that any server can resume, by user and client id. It also decides which messages are void:
- * repeats of an exactly-once message, and wills that no longer count. In a merge by snapshot, the snapshot wins.
+ * The replicated table of MQTT sessions, by user and client id, from which any server can resume a session. It also
+ * decides which logged messages must not be delivered: duplicates and cancelled wills. When a snapshot replaces the
+ * table, local changes that it lacks are not merged in.
  */
 import {
   asPublisherId,
@@ -63,8 +64,8 @@ interface EntryContext {
 
 export class PersistentSessions extends SessionRows {
   /**
-   * The log indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first message of a uniform
-   * run, which may be part of a mixed run.
+   * The log indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first of a series of
+   * messages with the same publisher, topic and retain flag.
    */
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
@@ -118,8 +119,8 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
-   * Detects duplicates and cancelled wills. Only the first message of each uniform part of the run is checked, since a
-   * will or a possible duplicate always begins such a part.
+   * Detects duplicates and cancelled wills. In each series of messages with the same publisher, topic and retain flag,
+   * only the first is checked: a will or a possible duplicate is always published so that it begins a series.
    */
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count; k = uniformEnd(run, k))
@@ -317,8 +318,9 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
-   * Records the acknowledged position that a server's up-to-date sessions share. It is ignored if the entry was merged
-   * into another log, which may lack the progress of the lagging sessions.
+   * Records the acknowledged position that a server's up-to-date sessions share. Lagging sessions opt out of it in
+   * earlier entries. If a partition merge has moved this entry into another log, those entries may be missing, so it is
+   * ignored.
    */
   #watermark({ mark, at }: OperationOf<'watermark'>, { index, entry }: EntryContext): void {
     if (commonIndex(this.needs.log, at, index) === at.at(-1)?.[1] && this.connectedAt.has(entry.publisher))
@@ -415,8 +417,8 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
-   * Whether a published will counts. Only its first publication does, and before the will is due, only one from its
-   * connection's server.
+   * Removes the stored will, and returns whether this publication of it is to be delivered. Only the first publication
+   * is. While the will's connection is still open, only that connection's server may publish it.
    */
   #takeWill(index: LogIndex, key: string, stamp: number, publisher: PublisherId): boolean {
     const will = this.get(key, 'w', stamp)
@@ -449,7 +451,8 @@ export class PersistentSessions extends SessionRows {
 
   /**
    * Deduplicates a QoS 2 message.
-   * @param timestamp 0 for a declared resend, which may come any time after a failover
+   * @param timestamp the message's timestamp, or 0 if it is marked as a resend, so that it is recorded as one however
+   * long after the reconnect it arrives
    * @returns false for a duplicate
    */
   #receive(
@@ -469,7 +472,8 @@ export class PersistentSessions extends SessionRows {
         this.set(index, key, ['r', resend], stamp)
       return open?.hash !== hash
     }
-    // The message arrives late from an earlier connection, and the client may have resent and released it since.
+    // This message comes late from an earlier connection. It is a duplicate if the client has resent it since, whether
+    // or not its packet id has been released.
     if (open?.hash === hash || (this.get(key, 'r', resend) ?? 0) > stamp) return false
     if (open === undefined) this.set(index, key, ['i', id], { hash, stamp })
     return true

@@ -35,8 +35,8 @@ export interface SessionRow {
   /** With `endedAt`: why the connection has ended, for operators. Older servers ignore it. */
   readonly reason?: string | undefined
   /**
-   * The `stamp` (ordered connection id) of the previous connection, kept until that has logged its final progress or
-   * its successor has logged any.
+   * The `stamp` (ordered connection id) of the previous connection. It is cleared when that connection logs its final
+   * delivery progress, or when the new connection first logs its own.
    */
   readonly previous?: number | undefined
   /** Messages received before this timestamp may be resends, whose originals can still arrive from a failed server. */
@@ -90,8 +90,9 @@ export interface Assignment {
   /** `received`: the client has the QoS 2 message, and only its packet id remains to be released. */
   readonly state: 'qos-1' | 'qos-2' | 'received'
   /**
-   * The topic of a retained message. With id 0 it may be a wildcard filter, which stands for all its retained messages
-   * from `index` up to `after`. Servers of feature level 5 store that, but send nothing for it.
+   * The topic of a retained message. If `id` is 0, this may be a wildcard filter, which stands for all matching
+   * retained messages with log indexes from `index` up to `after`. Servers of feature level 5 store such a filter, but
+   * do not send its messages.
    */
   readonly retained?: string | undefined
   /** For a retained message, the identifier of the subscription that requested it. Feature level 5. */

@@ -22,9 +22,9 @@ export interface SessionDeadlinesNeeds extends TableParts {
 /** The minimum interval between checks, so that changes are handled in batches. */
 const checkEveryMs = 200
 /**
- * A root that has lost more servers than it has left is probably on the minority side of a partition. Publishing wills
- * would lengthen its log, so that it could win the merge and make them count everywhere. It therefore waits this many
- * will grace periods.
+ * The number of will grace periods that a root waits if it has lost more servers than it has left. It is then probably
+ * on the minority side of a partition, and the lost servers' clients are alive. Publishing their wills would lengthen
+ * its log, which could then win the merge and deliver those wills everywhere.
  */
 const outnumberedGraces = 30
 /**
@@ -35,8 +35,8 @@ const silentGraces = 3
 /** The time that a rejoined server gets to catch up with the log and announce that it is alive. */
 const returnsWithinMs = 5_000
 /**
- * The delay before publishing a replaced connection's will. An abandoned CONNECT can be logged after a live one, which
- * then withdraws its will and retries.
+ * The delay before publishing the will of a connection that was taken over. The takeover may come from a stale CONNECT
+ * that was logged late. The live connection then needs time to withdraw its will and log its connect again.
  */
 const overtakenMs = 1_000
 /** The most expiring sessions per step whose undelivered messages are counted. */
@@ -50,7 +50,10 @@ const [maxVisited, maxLogged] = [2_048, 512]
 export class SessionDeadlines {
   /** When this root first saw each declaration that a server is gone, by its log index. */
   #goneSinceMs = new Map<number, number>()
-  /** When each gone server was last found to be silent, by the log index of its `gone` entry. */
+  /**
+   * When each lost server was last found to be not answering probes, as opposed to refusing them. Keyed by the log
+   * index of the entry that declared it gone.
+   */
   readonly #silentMs = new Map<number, number>()
   #wasOutnumbered = false
   /** Whether the next check visits all sessions, rather than only those that have changed or are due. */
@@ -161,8 +164,8 @@ export class SessionDeadlines {
           this.#log({ does: 'expire', key, stamp: row.stamp })
         }
       }
-      // A new connection publishes its predecessor's will itself. A ban, however, must also end a connection whose
-      // server is lost.
+      // Skip connected sessions, since a new connection publishes the previous one's will itself. A banned user is the
+      // exception: its server may be lost, so the root must end the connection.
       if (isConnected && !isBanned(row.username)) continue
       for (const [stamp, will] of persistent.all(key, 'w')) {
         const username = will.author?.username ?? persistent.takenBy(key)!.owner
@@ -256,8 +259,8 @@ export class SessionDeadlines {
       return this.#isDue(nowMs + 2 * checkEveryMs)
     }
     const lost = new Set(gone.filter(isLost).map(([server]) => server))
-    // Ending a lost server's sessions also lowers the count of gone servers, which must not be mistaken for a partition
-    // healing.
+    // When this root stops being outnumbered by lost servers, it assumes that a partition has healed. Ending a lost
+    // server's sessions also removes it from that count, so clear the flag in that case.
     this.#wasOutnumbered = isOutnumbered && lost.size === 0
     return lost
   }

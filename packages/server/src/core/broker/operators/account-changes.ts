@@ -83,8 +83,9 @@ export class AccountChanges {
   }
 
   /**
-   * The target for a name without an account. Any valid name may exist externally, so it can be banned before its first
-   * login. A deleted name may still have a ban.
+   * The user that a change applies to if the name has no account, or undefined if there is none. With external
+   * authentication, any valid name qualifies, so that it can be banned before its first login. A deleted account's name
+   * qualifies for changes to a ban that it still has.
    */
   #withoutAccount({ username, does }: AccountChange): AccountOwner | undefined {
     const { options, amendments } = this.needs
@@ -169,9 +170,9 @@ export class AccountChanges {
   }
 
   /**
-   * An account's ban ends with the account, so the name is banned too. Older servers would not lift that ban, so in a
-   * cluster with any, the name is banned only at deletion. The entry names no operator, so the audit log shows one
-   * change.
+   * Mirrors an account's ban onto its user name, so that the ban survives the account's deletion. Older servers would
+   * not lift the name's ban along with the account's, so while the cluster has any, the name is banned only at
+   * deletion. The extra entry names no operator, so the audit log shows a single change.
    */
   #changeBanOfName({ username, account, ban: before }: AccountOwner, action: AccountDeed): void {
     const { amendments, levelGate, ownEntries } = this.needs

@@ -29,7 +29,10 @@ export interface OperationRedactionNeeds extends Pick<
 /** The indexes of the latest purges that overlap a group's jobs and its dead letters; 0: none. */
 type GroupPurges = Readonly<Record<'jobs' | 'deadLetters', LogIndex>>
 
-/** A row does not say when its will was logged, so any purge of its topic applies. */
+/**
+ * The timestamp assumed for a will in a table row, which does not record when it was logged. Every purge of the will's
+ * topic therefore covers it.
+ */
 const earliest: Timestamp = 1
 
 export class OperationRedaction {
@@ -84,8 +87,8 @@ export class OperationRedaction {
   }
 
   /**
-   * Removes a purged will's payload, unless the will is still pending. The row stays, since the published will would be
-   * void without it.
+   * Removes a purged will's payload, unless the will is still pending. The rest of its record stays: when the log is
+   * replayed, a published will without a record would count as cancelled.
    */
   #ofWill(
     will: sessionRows.WillRow,
@@ -127,7 +130,8 @@ export class OperationRedaction {
       [...this.purges.rows]
         .filter(([filter]) => scope === undefined || filtersOverlap(filter, scope))
         .reduce((highest, [, { index }]) => Math.max(highest, index), 0)
-    // A deleted group may have had any name and filter. Jobs that are dead letters are purged with their originals.
+    // Assume that every purge affects the group's jobs in two cases: the group was deleted, so its name and filter are
+    // unknown; or it consumes dead letters, which a purge of their original topics also removes.
     const row = this.needs.groups.all.get(group)?.row
     const found = {
       jobs: latest(row === undefined || isDeadLetterTopic(row.filter) ? undefined : row.filter),

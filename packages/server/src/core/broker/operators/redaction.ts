@@ -1,7 +1,9 @@
 /**
- * Keeps erased messages out of backups and `jwp log`. The log holds a purged message until it drops its entry, and the
- * archive until its next round of expiry. Entries keep their indexes and numbers, so only their payloads are replaced.
- * It works as of its creation: a backup lacks later purges, and would show their messages without payloads.
+ * Keeps purged messages out of backups and `jwp log`. A purged message stays in the log until compaction, and in the
+ * archive until the next expiry pass. Only payloads are replaced, so entries keep their indexes and sequence numbers.
+ *
+ * An instance applies only the purges that existed when it was created. A backup does not contain later purges, so
+ * after a restore their messages would be visible, but without payloads.
  */
 import { EntryRun, LogRun, metaOf, type RetainedRow, type TableRecord, type Timestamp } from '@jwp/protocol'
 import { isMemberTopic, memberTopicOf, roomOf } from '@jwp/protocol/internal'
@@ -30,7 +32,10 @@ const emptyState: ArchiveState = { coverage: [], skips: [], forgotten: [], untra
 const space = 0x20
 
 export class Redaction {
-  /** A backup must include the history's state even if it has no chunks, or expired messages would count as new. */
+  /**
+   * Whether a backup must include the history's metadata even if the archive is empty. Without the message ages in it,
+   * expired messages would count as new after a restore.
+   */
   readonly needsState: boolean
   readonly #ages: readonly AgeMark[]
   readonly #purges: Pick<Purges, 'rows' | 'upTo'>
@@ -38,8 +43,8 @@ export class Redaction {
   readonly #latest: Timestamp = 0
   readonly #operations: OperationRedaction
   /**
-   * The timestamps of retained messages that stay valid despite a purge, by topic: room members' current states, and
-   * messages that followed a purge from a clock that was ahead.
+   * By topic, the timestamps of retained messages that must not be blanked although a purge covers them. These are room
+   * members' current states, and messages published after a purge whose timestamp came from a clock that was ahead.
    */
   readonly #retained = new Map<string | undefined, Timestamp>()
 

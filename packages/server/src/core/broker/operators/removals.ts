@@ -61,7 +61,10 @@ export class Removals {
     for (const body of bodies) ownEntries.publish(kind, body, body === bodies.at(-1) ? next : undefined)
   }
 
-  /** Each entry names the version that it removes, so what is written meanwhile stays. */
+  /**
+   * Plans the log entries for a removal. Each entry names the exact version of the item that it removes, so an item
+   * that is rewritten meanwhile survives.
+   */
   #planOf(removal: Removal): Plan<unknown> {
     const { platform, persistent, retained, presence, groups, self } = this.needs
     const json = (value: unknown): Uint8Array[] => [platform.encodeUtf8(JSON.stringify(value))]

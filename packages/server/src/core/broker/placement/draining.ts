@@ -56,7 +56,8 @@ export class Draining {
   constructor(private readonly needs: DrainingNeeds) {}
 
   /**
-   * In strict mode, a repeated request is checked again. If it is refused, the drain continues but is not done.
+   * Starts or cancels the drain. In strict mode, each request to drain checks that the cluster can commit without this
+   * server. If a repeated request fails that check, the running drain continues, but is not reported as done.
    * @param request the shell's request id, repeated in the answer
    */
   set(request: number, isOn: boolean): void {

@@ -1,9 +1,9 @@
 /**
- * Expiring reservations for clients that are being redirected here. They count as load; otherwise concurrent offers
- * would flood this server.
+ * Expiring reservations for clients that are being redirected here. They count as load; otherwise several servers could
+ * flood this one with clients at once.
  *
- * Any login uses up a reservation, since redirected clients cannot be identified. So that the intended client is not
- * then redirected again, resumed sessions are counted separately as well.
+ * Redirected clients cannot be identified, so any login uses up a reservation, even an unrelated one. A second count is
+ * used up only by resumed sessions, so that a redirected client whose reservation was taken is not redirected again.
  */
 import { earliest } from '../../base/earliest.js'
 import type { CommonParts } from '../common/parts.js'

@@ -137,7 +137,9 @@ export class Loads implements TreeListener {
     this.#changed()
   }
 
-  /** Announces to the new parent at once, since clients may reach it at any moment. */
+  /**
+   * Announces this subtree's load to the new parent at once, since the parent may have clients to place at any moment.
+   */
   parentFound({ answer }: ParentFound): void {
     this.#above = undefined
     this.#isCaughtUpAt = lineageEnd(answer.rootLineage)

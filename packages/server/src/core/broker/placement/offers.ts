@@ -61,7 +61,10 @@ export class Offers {
   readonly #exchanges = new Map<LinkId, Exchange>()
   /** End of the backoff, by endpoint. */
   readonly #backoffUntil = new Map<string, number>()
-  /** Loads from answers, which are newer than announcements. */
+  /**
+   * The client counts that servers have reported when answering an offer. They briefly override the announced loads,
+   * which are older.
+   */
   readonly #answeredLoads = new Map<string, { announced: number; clients: number; untilMs: number }>()
 
   /** @param purpose routes link events back to this instance */

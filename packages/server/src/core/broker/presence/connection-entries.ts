@@ -43,7 +43,8 @@ export function applyLogin(
       continue
     }
     if (before.connections.length >= maxConnectionsPerUser) continue
-    // The user's other connections may be dead but undetected, so only their logged offsets count.
+    // Start from the user's highest logged offset, not from this login: the user's other connections may have died
+    // unnoticed, without receiving the messages since.
     const from = cursorOf(state, before)
     setRow(recipient, {
       cursor: before.cursor,

@@ -53,7 +53,7 @@ export class MembershipSweep implements TreeListener {
   /** A server was lost in this subtree, or may have been while this one was an orphan. */
   serverLeft(): void {
     this.#isLossUnreported = true
-    // The lost server may have answered the last sweep.
+    // Forget which servers answered the last liveness poll, since the lost server may be among them.
     this.#present = new Set()
   }
 
@@ -162,7 +162,8 @@ export class MembershipSweep implements TreeListener {
       expected.filter((server) => !present.has(server) && presence.isOwnerServer(server)),
     )
     for (const server of missing) this.#declareGone(server)
-    // A server lost during this sweep may already have answered, so another sweep is due.
+    // If a server was lost during this poll, it may have answered first. Do not record the answers as proof of
+    // liveness; another poll follows.
     if (this.#isLossUnreported || this.#dueMs !== undefined) return
     this.#present = present
     // Servers that appeared during the sweep and did not answer need another sweep.

@@ -38,7 +38,7 @@ export interface PresenceEdit extends PresenceWriter {
   /** The entry's log index and timestamp. */
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** The last index of this log that a position covers, ignoring truncated terms. */
+  /** Maps a position, which may be in a truncated term, to the last index that this log shares with it. */
   readonly resolve: (position: LogPosition) => LogIndex
 }
 

@@ -342,17 +342,20 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const { presence, self, options, durableCursors } = this.needs
     const row = presence.row(recipient)
     const connection = row?.connections.find(([server, its]) => server === self.publisher && its === number)
-    // Over the user's connection limit: this one is not listed, and gets only new messages.
+    // The presence table has not accepted this login, for example because the user has too many connections. The
+    // connection gets only new messages.
     if (row === undefined || (connection === undefined && row.connections.length >= maxConnectionsPerUser)) {
-      // Stop tracking the connection only if the user has a presence row, whose backlog its offset could wrongly
-      // advance.
+      // This connection skips the user's backlog, so stop tracking it, or its offset would mark that backlog as
+      // delivered. A user without a presence row has no backlog to protect.
       if (row !== undefined) this.#untrack(local)
       return { after: index, skippedRanges: [] }
     }
-    // A snapshot may contain both the login and this server's removal. The login is then published again.
+    // The connection is missing from the row if a snapshot contained both its login and the removal of this server. Use
+    // the user's cursor then; the login will be published again.
     const logged = connection?.[2] ?? row.cursor
     const confirmed = Math.max(logged, this.#localOffset(recipient))
-    // For durable subscriptions, a confirmation counts only together with the cursors that came with it.
+    // A local confirmation may have come with lower cursors for individual durable subscriptions. Until those are
+    // applied, start from the logged offset, so that their messages are not skipped.
     const from = durableCursors.isPending(recipient) ? logged : confirmed
     // If a subscription has its own cursor, a client that tracks cursors fetches that backlog itself when it opens the
     // subscription.

@@ -20,7 +20,10 @@ interface Progress {
   readonly heldBeyond: Set<number>
   logged: number
   everywhere: number
-  /** Logged and waiting for the stable index, as ascending [index, id]. Only at ack level `everywhere`. */
+  /**
+   * At ack level `everywhere`, the logged messages that some server has yet to apply, as ascending pairs of log index
+   * and sequence number.
+   */
   readonly waiting: (readonly [LogIndex, number])[]
   acknowledged: number
   /** At ack level `held`: the last id acknowledged as logged. */
@@ -58,7 +61,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
       heldBeyond: new Set(),
       logged,
       everywhere: 0,
-      // The session's earlier messages have reached every server once the current applied index has.
+      // The session's earlier messages lie at or before the current applied index, so they are everywhere once all
+      // servers have applied that index.
       waiting: logged > 0 ? [[this.needs.commit.applied, logged]] : [],
       acknowledged: 0,
       acknowledgedLogged: logged,
@@ -115,8 +119,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
   apply(entry: LogEntry, index: LogIndex): void {
     const { publisher, n, kind } = entry
     this.logged(publisher, n, index)
-    // A `skip` entry stands for messages that were logged across a partition or before their session expired.
-    // Acknowledge them, since their client may be resending them here.
+    // A `skip` entry stands for messages that were already logged, either on the other side of a partition or before
+    // their session expired. Acknowledge them, since their client may be resending them here.
     if (kind === 'skip')
       for (const [skipped, to] of this.needs.log.marksOf(entry)) this.logged(skipped, to, index)
   }

@@ -14,8 +14,8 @@ export const queueLimitEntries = 16_384
 const queueLimitBytes = 33_554_432
 
 /**
- * While a server lags, the log may grow to this multiple of the retention, plus this many bytes. If only the archiver
- * lags, the bytes alone apply: a longer log would cost memory and restart time.
+ * While another server lags, publishers pause once the log exceeds `lagFactor` times `--retention-bytes`, plus
+ * `lagBytes`. If only archiving lags, the factor is 1, since a longer log would cost memory and restart time.
  */
 const lagFactor = 2
 const lagBytes = 33_554_432
@@ -37,7 +37,10 @@ export class Backpressure {
     else this.applyToChanges(client)
   }
 
-  /** Call after the client has changed its subscriptions or memberships. A flood of messages alone does not delay these. */
+  /**
+   * Call after the client has changed its subscriptions or memberships. It is paused only if the log uses too much
+   * heap, so a full outbound queue does not delay such changes.
+   */
   applyToChanges(client: ClientState): void {
     if (this.needs.logMemory.load > pauseAtLoad) this.needs.readFlow.pause(client, 'too-fast')
   }

@@ -43,8 +43,8 @@ interface Pending {
 
 const maxPerTurn = 512
 /**
- * How long a pending event may keep its entry in the log. This is limited, since a server cannot recognise an event
- * whose payload was purged.
+ * How long an unpublished event may keep the log entry that caused it from being compacted. A limit is needed: if the
+ * event's message was purged, this server cannot recognise it, and the event would stay pending.
  */
 const holdLogMs = 5_000
 
@@ -91,7 +91,7 @@ export class ClientsTopic implements LogProjection {
         }
       k = end
     }
-    // A root publishes in order, so all earlier events are in the log too.
+    // The root publishes events in order, so every pending event up to the newest one seen here has been published.
     for (const id of newest === undefined ? [] : this.#pending.keys()) {
       this.#forget(id)
       if (id === newest) break
@@ -138,8 +138,9 @@ export class ClientsTopic implements LogProjection {
   }
 
   /**
-   * A merge appends the events of the other side, and an old root may repeat its own. If one is out of date, an event
-   * with the client's current state follows, so that the last event about a client is always right.
+   * Handles an event that this server was not expecting: one from the other side of a partition, or one that a former
+   * root has repeated. If it contradicts the client's current state, a correcting event is added, so that the last
+   * event about a client is always right.
    */
   #correct(
     { username, clientId, online, server: named }: ClientEvent,

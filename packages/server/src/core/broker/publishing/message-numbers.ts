@@ -67,8 +67,9 @@ export class MessageNumbers {
   }
 
   /**
-   * Logs a publisher's first entry, for a message that is already published. It counts against the quota, but is never
-   * refused.
+   * Logs a no-op first entry under this publisher id, so that every server knows the id until it expires. HTTP
+   * publishing uses this to remember a request's fingerprint. It counts against the user's quota, but is never refused,
+   * since the request's message is already published.
    */
   recordPublisher(publisher: PublisherId, user: string | undefined): void {
     if (this.hasPublisher(publisher)) return

@@ -185,7 +185,8 @@ export class Publishing {
     if (levelGate.needsOperator('session')) return undefined
     return {
       responseTopic: answerTopicOf(client.session!.publisher, id),
-      // The topic identifies the request, but many responders copy this property without checking that it exists.
+      // The response topic already identifies the request. Set Correlation Data anyway, since many MQTT responders copy
+      // it without checking that it exists.
       correlationData: toBase64(platform.encodeUtf8(String(id)), platform),
     }
   }
@@ -199,8 +200,9 @@ export class Publishing {
     const { properties, timeoutMs, expirySeconds } = message
     let { meta } = message
     if (expirySeconds !== undefined) {
-      // Record the time of receipt, since a healing partition can give the message a later timestamp. Strict mode never
-      // does that, and there a lease must not depend on this server's wall clock.
+      // Count the expiry from the time of receipt, since a healing partition can give the message a later timestamp.
+      // Strict mode never changes timestamps, and its expiring messages serve as leases, which must not depend on this
+      // server's wall clock.
       const received = options.strict === undefined && { received: Math.ceil(wallClock.hybridMs / 1_000) }
       meta = { ...meta, ttl: expirySeconds, ...received }
     }
@@ -213,7 +215,8 @@ export class Publishing {
       const props = encodeProperties({ ...properties, ...replyAddress }, platform)
       meta = { ...meta, props, ...(replyAddress && { mayReply: true }) }
     }
-    // Only consumer groups read the timeout. If a group exists, every server is new enough to know `meta`.
+    // Store the timeout only if a consumer group exists. Only groups read it, and a group's existence proves that every
+    // server is new enough to know `meta`.
     return timeoutMs === undefined || groups.all.size === 0 ? meta : { ...meta, timeoutMs }
   }
 
@@ -251,9 +254,9 @@ export class Publishing {
   }
 
   /**
-   * Queues a message for the log. A will, or a message that MQTT sessions check for duplicates, must begin a new batch,
-   * so a no-op entry precedes it if needed. For a will or a QoS 2 message, that entry also tells every server that its
-   * tables may change.
+   * Queues a message for the log. Servers look for wills and possible duplicates only at the start of a batch, so a
+   * no-op entry goes first to begin one. A will or a QoS 2 message always gets that entry: it changes the session
+   * table, which servers do not expect in a turn with only messages.
    */
   #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
     const { ownEntries, turnChanges } = this.needs

@@ -45,7 +45,8 @@ export class LogMemory implements LogProjection {
   /** The entries up to this index must leave the log for the rest to fit; 0: none. */
   get excessUpTo(): LogIndex {
     if (this.load <= 1) return 0
-    // The topic index is assumed to shrink in proportion.
+    // Keep 1 / `load` of the tracked bytes. The load also counts the topic index, which is assumed to shrink by the
+    // same factor.
     const kept = (this.#total - this.#marks[0]![1]) / this.load
     const first = firstWhere(this.#marks, ([, total]) => total >= this.#total - kept)
     return (this.#marks[first] ?? this.#marks.at(-1)!)[0]

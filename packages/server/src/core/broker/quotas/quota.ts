@@ -63,9 +63,10 @@ export class Quota {
   }
 
   /**
-   * Returns how far the heaviest user exceeds its share, which can happen under an earlier limit or by writing at
-   * several servers at once. The excess does not reduce the other users' reserve. The share is frozen when it is first
-   * exceeded, so that they get that reserve only once.
+   * Returns how far the user with the highest usage exceeds its share, as it can after the limit was lowered or by
+   * writing at several servers at once. Other users may treat that excess as free, so that they keep their reserve. The
+   * share is frozen when it is first exceeded; otherwise their own usage would raise the excess, and grant them the
+   * reserve again.
    */
   noteExcess(): number {
     const { usage, limit } = this

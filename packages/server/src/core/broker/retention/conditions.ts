@@ -66,11 +66,13 @@ export class Conditions {
   }
 
   /**
-   * Prepares truncated entries for requeuing after a promotion. Their outcomes are made final by removing the
-   * conditions, which name timestamps that the new log lacks.
+   * Prepares the entries that were truncated when another server was promoted to root, so that they can be logged
+   * again. Each compare-and-set keeps its original outcome: its condition is removed, since it may name a timestamp
+   * that the new log lacks.
    *
-   * If none of the entries was committed, the promoted server may lack nothing, and compare-and-set must stay
-   * linearizable. Then only conflicts are final, since they change nothing.
+   * If none of the entries was committed, the promotion may have lost nothing, and compare-and-set must stay
+   * linearizable. Successful ones then keep their conditions, and are decided again. Failed ones stay failed, since
+   * they change nothing.
    */
   afterPromotion(runs: readonly LogRun[], isAnyCommitted: boolean): LogRun[] {
     const { platform, outbox } = this.needs
@@ -85,8 +87,8 @@ export class Conditions {
         return run
       }
       const { retain, ...entry } = run.entryAt(0)
-      // Only the topic's last value stays retained. Requeuing keeps order only per publisher, so an earlier value could
-      // otherwise replace it.
+      // Keep the retain flag only on the topic's last message. Requeued entries keep their order only per publisher, so
+      // an earlier value could otherwise overwrite it.
       const isLast = retain !== undefined && lastOfTopic.get(run.topic) === run.lastTimestamp
       return LogRun.of({ ...entry, ...(isLast && { retain }), body: withMeta(entry.body, meta, platform)! })
     }
@@ -150,8 +152,8 @@ export class Conditions {
       if (logged === undefined) continue
       const { topic, timestamp, message } = logged
       const before = this.#changes.get(topic)?.[1] ?? this.needs.retained.of(topic)?.timestamp ?? 0
-      // An expiry removes only the message that it names. It must not change a newer message's version, or a
-      // compare-and-set by the next holder of a lease would fail.
+      // An entry that expires a retained message removes only the one with its timestamp. If the topic has a newer
+      // message, leave the version unchanged, or a valid compare-and-set on that message would fail.
       if (message !== undefined) change(topic, NaN)
       else if (before <= timestamp) change(topic, before === timestamp || before === 0 ? 0 : NaN)
     }

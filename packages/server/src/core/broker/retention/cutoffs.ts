@@ -32,8 +32,8 @@ export interface Cutoff {
   /** The filter for the topics that the cutoff applies to. */
   readonly scope: string
   /**
-   * The log index at which the cutoff was computed, or that of the change itself if the same policies applied until
-   * then.
+   * The log index as of which the cutoff describes the expired messages. It starts as the index at which the cutoff was
+   * computed, and moves up to the policy change's own entry if no other limits applied in between.
    */
   readonly index: LogIndex
   readonly timestamp: Timestamp

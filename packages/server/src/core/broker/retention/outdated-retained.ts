@@ -22,6 +22,7 @@ export function clearOutdated(needs: OutdatedNeeds, topic: string): void {
   }
   turnChanges.note()
   clearBefore(Infinity)
-  // Check again once a no-op entry has passed through the log, since an older value may still be in flight.
+  // An earlier retained message for this topic may still be in flight. Wait for a no-op entry to be applied, and clear
+  // that message too if it has arrived.
   ownEntries.publish('barrier', new Uint8Array(0), clearBefore)
 }

@@ -53,8 +53,8 @@ export const policiesTable = keyedTable<StoredPolicy>('policies', (value, where)
  */
 const holdMs = 60_000
 /**
- * A change that took longer than this to be logged may have been in force on the other side of a partition, even if the
- * term is the same.
+ * A policy change that took longer than this to be logged is assumed to have been delayed by a partition, even if the
+ * term is the same. It may already have been in force on the other side.
  */
 const maxInFlightTicks = 1_000 * ticksPerMs
 
@@ -115,8 +115,8 @@ export class Policies extends KeyedTable<StoredPolicy> {
   }
 
   /**
-   * The cutoffs that record what earlier policies had expired of a topic. Empty while a truncated policy change may
-   * still keep its messages.
+   * The records of which messages of a topic had expired under earlier policies. Empty while a policy change for that
+   * topic has been truncated and waits to be logged again, since it may keep those messages.
    */
   cutoffsOf(topic: string | undefined): readonly TopicCutoff[] {
     if (this.#cutoffs?.revision !== this.revision)
@@ -166,9 +166,10 @@ export class Policies extends KeyedTable<StoredPolicy> {
   }
 
   /**
-   * Reads the entry's record of which messages had already expired. Count limits go on expiring messages while the
-   * entry is in flight, so the record is extended up to the entry itself, unless a partition or a concurrent change may
-   * have applied other limits meanwhile. Call before the entry changes a row.
+   * Reads the entry's cutoffs, which record the messages that had expired when it was published. Count limits expire
+   * further messages while the entry is in flight, so each cutoff is extended up to the entry's own index. That is
+   * skipped if a partition or a concurrent change may have applied other limits meanwhile. Call before the entry
+   * changes a row.
    */
   #cutoffsIn(entry: LogEntry, index: LogIndex): CutoffFields {
     const { at = [], cutoffs = [] } = bodyOf(entry, cutoffFieldsShape, this.needs.platform) ?? {}

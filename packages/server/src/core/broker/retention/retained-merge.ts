@@ -19,8 +19,9 @@ export class RetainedMerge {
   constructor(private readonly needs: Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'>) {}
 
   /**
-   * Republishes the table's changes in batches. Each first catches up with the log, so that it omits changes that have
-   * arrived meanwhile, including from other servers on this side of the partition.
+   * Republishes the table's changes in batches. Before each batch, it waits for a no-op entry to be applied, so that it
+   * can omit changes that the log has received meanwhile. Other servers on this side of the partition republish the
+   * same ones.
    */
   keep(table: UnmergedChanges): void {
     const { levelGate, ownEntries, platform } = this.needs

@@ -134,7 +134,8 @@ export class Retained implements TableProjection {
       const few = filters && this.#fewMatches(filters)
       if (few === undefined) return yield* this.#rows.values()
       yield* few
-      // One more lookup finds what was added meanwhile. Constant updates must not keep a reader here for ever.
+      // If the table changed during the iteration, look up the rows again, but only once: constant updates must not
+      // keep the iteration going for ever.
       if (!isFirst) return
     }
   }
@@ -224,8 +225,8 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (!mayRetain(run)) return
-    // If the batch fills most of its buffer, reference the buffer: the undo log needs all its messages anyway, so
-    // copying can wait until they leave the log.
+    // If the batch fills at least half of its buffer, let the rows reference that buffer instead of copying. The undo
+    // log keeps all of these messages anyway, so copying can wait until they leave the log.
     const sharesBuffer = run.retain === 'keep' && 2 * run.byteLength >= run.bytes.buffer.byteLength
     for (let k = 0; k < run.count;) {
       const end = uniformEnd(run, k)
@@ -300,8 +301,8 @@ export class Retained implements TableProjection {
 
   /** This server's changes after the common log prefix. Later ones supersede earlier ones. */
   *#changesSince({ base, common }: Restart): Generator<RetainedChange> {
-    // A row from the common prefix that is missing here was cleared on this side, even if the clear is no longer
-    // recorded.
+    // If the snapshot has a retained message from before the logs diverged and this server has none, this side must
+    // have cleared it, even if the record of that clear has been dropped.
     for (const { topic, index, timestamp } of base.retained)
       if (index <= common && !this.#rows.has(topic)) yield { topic, timestamp }
     for (const [topic, { index, timestamp }] of this.needs.clears.rows)
@@ -357,8 +358,8 @@ export class Retained implements TableProjection {
       if (replaces !== undefined && (publisher !== replaces[0] || n > replaces[1])) continue
       const row = rowOf(run, k, first + k)
       if (row === undefined) recentLeaves.left(first + k, run.topic!)
-      // Store the row without its `replaces` condition, so that a member that changes servers needs no additional
-      // quota.
+      // Store the message without its `replaces` condition, whose length varies. A member that moves to another server
+      // then needs no additional quota.
       this.#put(first + k, run.topic!, detachLine(row && { ...row, line: withMeta(row.line, {}, platform)! }))
     }
   }
@@ -373,7 +374,8 @@ export class Retained implements TableProjection {
   /** Whether a later connection of the same client changed the topic before a partition merge brought this message. */
   #isOvertaken(topic: string, body: Uint8Array): boolean {
     const row = this.#rows.get(topic)
-    // Comparing the connection stamps usually suffices, which saves parsing both messages.
+    // Fast path that avoids parsing both messages: the new one is not outdated if its connection is at least as new as
+    // that of the current value.
     if (row !== undefined && stampOf(row.line) <= stampOf(body)) return false
     const [session, stamp = Infinity] = this.#sourceOf(body) ?? []
     if (session === undefined) return false
@@ -466,8 +468,9 @@ export class Retained implements TableProjection {
 type Numbered = Pick<RetainedRow, 'n' | 'publisher'> | undefined
 
 /**
- * The difference between two messages' sequence numbers, if they have the same publisher. This outranks their
- * timestamps: a publisher that changed sides in a partition may have had an old message ordered late.
+ * The difference between two messages' sequence numbers, or undefined if their publishers differ. It takes precedence
+ * over timestamps in deciding which is newer: if the publisher changed sides in a partition, its older message may have
+ * the later timestamp.
  */
 const leadOf = (one: Numbered, other: Numbered): number | undefined =>
   one !== undefined && one.publisher === other?.publisher ? one.n - other.n : undefined

@@ -13,7 +13,8 @@ import type { CommonParts } from '../common/parts.js'
  */
 export const failoverGraceMs = 5_000
 /**
- * A round trip through the log that takes longer than this indicates an outage, during which the client has backed off.
+ * If a no-op entry takes longer than this to be applied, the cluster has had an outage. Clients have then backed off
+ * from reconnecting, so members get at least `failoverGraceMs`.
  */
 const stallMs = 1_000
 /** Deadlines are rounded up to this, which bounds their number. */

@@ -1,4 +1,7 @@
-/** The retained messages of room members, by the server that published them and so has their connections. */
+/**
+ * An index of room members' retained messages by the server that published them, which is the server that each member
+ * is connected to.
+ */
 import type { PublisherId, RetainedRow } from '@jwp/protocol'
 
 export class MemberRows {

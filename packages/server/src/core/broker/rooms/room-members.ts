@@ -1,7 +1,10 @@
 /**
- * Keeps the retained messages of room members equal to what this server's clients ask for. It compares state rather than
- * follows events, so one rule covers a failover, a merge, a snapshot and a wrong removal. Each member has at most one
- * message in flight, which coalesces its updates. A message names the row that it replaces, so a late one has no effect.
+ * Each room member is a retained message. This class keeps those messages in line with what this server's clients have
+ * requested. It compares the desired state with the table, so the same logic repairs a failover, a merge, a snapshot
+ * and a wrong removal.
+ *
+ * Each member has at most one message in flight, and further updates are coalesced. A message names the version that it
+ * replaces, so one that arrives late has no effect.
  */
 import { maxFilters, refusal } from '@jwp/protocol'
 import type { ClientId, PublisherId, Refusal, RetainedRow } from '@jwp/protocol'
@@ -33,8 +36,8 @@ interface Member {
   /** The member's client has to find another server, and gets a longer grace period. */
   isMoving: boolean
   /**
-   * Whether a leave may remove a row that another server published. Once this connection has ended, such a row may
-   * belong to a later join.
+   * Whether leaving may also remove this member's retained message if another server published it. That is unsafe once
+   * this connection has ended, since the client may have rejoined there.
    */
   mayClearOthers: boolean
   /** The client's session has resumed, so a join may still be on its way from its former server. */
@@ -264,13 +267,17 @@ export class RoomMembers implements SessionListener, TreeListener {
       return true
     }
     this.#settle(member, refusal(tooOld === undefined ? 'no-room' : 'unsupported-version', whyNot))
-    // The update is refused, so keep the previous state. If another server published that, the client sends it again.
+    // The update is refused, so revert to the state that this connection published before. If there is none, forget the
+    // member: the client itself resends a state that it had set at another server.
     if (member.published === undefined || member.published === body) this.#forget(topic)
     else this.#setBody(topic, member.published)
     return false
   }
 
-  /** Publishes the leave of a member that has no row, if that is needed to stop a late join. */
+  /**
+   * Publishes a leave although the member is not in the table, if its join may still be on its way from the client's
+   * former server. The leave makes that join ineffective. @returns whether it was published
+   */
   #recordLeave(topic: string, member: Member): boolean {
     const { codec, levelGate } = this.needs
     const { client, mayHaveLateJoin } = member

@@ -1,4 +1,7 @@
-/** A truncation or a snapshot changes members without a message, so watchers must fetch them again. */
+/**
+ * Tells clients to fetch their rooms' members again when a log truncation or a snapshot has changed them, since no
+ * message announces such a change.
+ */
 import type { LogProjection } from '../../replication/services.js'
 import type { SessionParts } from '../sessions/parts.js'
 import type { MemberRows } from './member-rows.js'
@@ -7,7 +10,9 @@ type RoomResetsNeeds = Pick<SessionParts, 'outbox' | 'sessions'> & {
   readonly memberRows: Pick<MemberRows, 'revision'>
 }
 
-/** @returns projections to list directly before and after the retained messages */
+/**
+ * @returns two hooks, which must run directly before and after the table of retained messages is truncated or restored
+ */
 export function roomResets({
   outbox,
   sessions,

@@ -1,6 +1,7 @@
 /**
- * A room member's change may stay queued indefinitely, while the member continues at another server. A server that
- * attaches therefore withdraws the queued changes, and their origin servers decide again from the current table.
+ * While a server has no parent, changes to room members wait in its outbound queue, and become outdated if the member
+ * moves to another server. On attaching to a parent, it therefore replaces them with no-op entries. The servers that
+ * made those changes publish them again if they are still needed.
  */
 import { EntryRun, metaOf } from '@jwp/protocol'
 import { isMemberTopic, mayRetain, uniformRuns } from '@jwp/protocol/internal'
@@ -13,8 +14,8 @@ export function withdrawStaleChanges({ queue, platform }: CommonParts): void {
     if (run.retain === undefined || !isMemberTopic(run.topic!)) continue
     for (let k = 0; k < run.count; k++) {
       const { publisher, n, body } = run.pendingAt(k)
-      // Keep a change that replaces its own server's row: it has no effect anyway once the member has moved to another
-      // server.
+      // Keep a change that is conditional on a version from the same server. If the member has since moved to another
+      // server, that condition fails, so the change is harmless.
       if (metaOf(body, platform).replaces?.[0] === publisher) continue
       queue.replace([EntryRun.of({ publisher, n, kind: 'barrier', body: nothing })])
     }

@@ -39,7 +39,10 @@ export interface EntryRulesNeeds extends TableParts {
   readonly groups: Pick<Groups, 'all' | 'whyNotJoin'>
 }
 
-/** Stands for the rules of a token, which allowed the message when it was published. The cluster's denials still win. */
+/**
+ * Allow-all rules that stand in for an external user's token. The token's own rules are unknown here, but they allowed
+ * the message when it was published. The cluster's deny rules still win.
+ */
 const grantedByToken: readonly SessionRule[] = [
   '#',
   broadcastFilter,
@@ -75,7 +78,8 @@ export class EntryRules {
     for (const entry of entriesOf(runs, 'session'))
       for (const each of this.#read(entry, sessionRows.operationsShape) ?? [])
         if (each.does === 'connect' && this.#admitsUser(each.username)) this.#sessions.add(each.key)
-        // Another server has already admitted this session's connection.
+        // The cluster already lists this session as connected at the entry's server, so another joining server has
+        // checked and admitted its connect.
         else if (needs.persistent.sessions.get(each.key)?.home === entry.publisher)
           this.#sessions.add(each.key)
     for (const entry of entriesOf(runs, 'group'))
@@ -148,7 +152,8 @@ export class EntryRules {
       !this.#accounts.has(username) &&
       directory.find(username) === undefined
     const author = { username, rules: isExternal ? grantedByToken : undefined }
-    // The response topic was checked without the cluster's ACLs. A session's inbox is assigned by its server.
+    // Recheck the response topic, which was allowed without the cluster's ACLs. A session's inbox is exempt, since the
+    // server assigns it.
     const replyTopic = codec.replyTopicOf(body)
     const isChosen = replyTopic !== undefined && inboxKindOf(replyTopic) !== 'session'
     if (isChosen && !mayDirectReply(permissions.now, author, replyTopic)) return false
@@ -196,8 +201,8 @@ export class EntryRules {
   }
 
   /**
-   * Only a join that creates a new group is admitted, so that the group keeps its jobs. The members themselves are
-   * disconnected anyway.
+   * Admits a member's join only if it creates a consumer group that the cluster lacks, so that the group and its jobs
+   * survive. Joins to existing groups are not needed, since this server's clients are disconnected anyway.
    */
   #admitsJoin(join: groupRows.OperationOf<'join'>): boolean {
     const { groups, permissions } = this.needs

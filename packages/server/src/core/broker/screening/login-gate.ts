@@ -32,8 +32,9 @@ export class LoginGate {
   }
 
   /**
-   * Whether a command must wait. A session may resume at a server that is catching up, since it reads under the ACLs of
-   * each entry's index. Its other requests wait.
+   * Whether a command must wait until this server has the cluster's accounts and ACLs. A login that resumes a session
+   * need not wait for catch-up, since each message is checked against the ACLs at its own log index. That client's
+   * further requests do wait.
    */
   holds(client: ClientState, command: Command): boolean {
     if (this.#isStalled && client.member === undefined)

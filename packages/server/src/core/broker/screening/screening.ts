@@ -37,8 +37,8 @@ export class Screening implements Screens {
   #waiting: ClientState[] = []
   #rejected = new Rejected()
   /**
-   * Entries that have already left the outbound queue, kept because checking later ones against the cluster's rules may
-   * depend on them.
+   * Entries other than messages that left the outbound queue before it was checked against the cluster's rules. The
+   * check still needs them, for example to know the account behind a later message.
    */
   #overtaken: EntryRun[] = []
   /**
@@ -126,9 +126,9 @@ export class Screening implements Screens {
   }
 
   /**
-   * Wraps the components that republish local ACL changes and retained messages after a snapshot. They publish only
-   * after the outbound queue has been checked against the joined cluster's rules, so their input is filtered here
-   * instead.
+   * Wraps the components that republish local ACL changes and retained messages after a snapshot, so that those changes
+   * are checked against the joined cluster's rules. The check of the outbound queue would miss them, because they are
+   * published after it.
    */
   guard({ accessChanges, retainedMerge }: MergeRules): MergeRules {
     const screened =
@@ -187,8 +187,9 @@ export class Screening implements Screens {
     const count = rejected.countOf(member.username, isNumbered ? client.session!.publisher : self.publisher)
     const discarded = count === 0 ? '' : `, and discarded ${count} messages of ${member.username}: ${why}`
     const denial = memberRights.whyNot(member)
-    // Rejected messages are logged as no-op entries, which a resuming client would mistake for its acknowledged
-    // messages, so it must not resume. Anonymous clients without sessions are exempt, since they share one count.
+    // Refuse the client permanently if any of its messages were rejected. They are logged as no-op entries under their
+    // sequence numbers, so on resuming it would think that they were published. Anonymous clients without sessions may
+    // retry, since the count does not show whose messages were rejected.
     const isFinal = count > 0 && (isNumbered || member.username !== anonymous)
     const reason: Refusal =
       denial !== undefined

@@ -25,7 +25,10 @@ const defaultKept = 20_000
 
 /** Entries must be applied to this table before `Sessions`, which forgets an expired publisher's sequence number. */
 export class ExpiredPublishers extends KeyedTable<Expiry> {
-  /** Expiries below feature level 6, oldest first. They are in no snapshot, so servers may differ in them. */
+  /**
+   * The publishers that expired while the cluster was below feature level 6, oldest first. These records are local and
+   * in no snapshot, so other servers may not have them.
+   */
   readonly #unstored = new Map<PublisherId, Expiry>()
   /** `#unstored` has all expiries after this index. */
   #unstoredAfter: LogIndex = 0
@@ -40,8 +43,8 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
   }
 
   /**
-   * The sequence number up to which an expired publisher's entries count as duplicates. Only replicated expiries count,
-   * because no server lets a client reuse their numbers.
+   * The sequence number up to which an expired publisher's entries count as duplicates. Only replicated records are
+   * used: a server that lacks a local record may have let the client reuse those numbers for new messages.
    */
   duplicatesUpTo(publisher: PublisherId): number {
     return this.rows.get(publisher)?.[0] ?? 0

@@ -1,7 +1,8 @@
 /**
- * The user of each publisher session that the log tracks for deduplication. A session's id does not reveal its user, so
- * that is taken from the session's first message, which a restarted server may no longer have. Once the quota starts to
- * fill, servers therefore log the owners of the sessions that they admitted into a replicated table (feature level 5).
+ * Tracks which user owns each publishing session, for the per-user quota on the sessions that the log remembers for
+ * deduplication. The user is taken from the session's first message, which a restarted server may no longer have. Once
+ * the quota starts to fill, each server therefore also logs its own sessions' users in a replicated table (feature
+ * level 5).
  */
 import {
   list,
@@ -42,8 +43,8 @@ const ownersShape = list(pair(publisherShape, userShape), maxPerEntry)
 /** If a publisher's first log entry is a no-op (`barrier`) rather than a message, its body may name the user. */
 const firstBarrierShape = record({ user: userShape })
 /**
- * Publishers' users are logged only once this share of the quota is in use. Below it, usage with an unknown user barely
- * affects what is reserved for others.
+ * The owners of publishing sessions are logged only once this share of the quota is in use. Below that, there are too
+ * few sessions for unknown owners to affect the fair sharing between users.
  */
 const storedFromShare = 1 / 16
 
@@ -165,8 +166,8 @@ export class PublisherOwners extends KeyedTable<string> {
 
   /**
    * Records the user of a new publisher.
-   * @param named the user in the publisher's first entry. If that entry only withdraws a sequence number, the user is
-   * known only to the server that admitted the session.
+   * @param named the user that the publisher's first log entry names, or `unknownOwner` if that entry is a no-op
+   * without a name. Only the server that admitted the session then knows its user.
    */
   #began(publisher: PublisherId, named: string): void {
     if (!isSessionPublisher(publisher)) return void this.#servers.add(publisher)

@@ -102,8 +102,9 @@ export class Takeovers implements LogProjection, TreeListener {
   }
 
   /**
-   * Announces all local sessions again, because the log may lack their resumption entries. This includes sessions that
-   * were never resumed, so that a server with a newer resumption responds even if its entry was compacted.
+   * Announces all local sessions again, because the log may have lost their announcements. This includes sessions that
+   * were never resumed: a server that has since taken one over then repeats its own announcement, which this server may
+   * have missed through compaction.
    */
   republish(): void {
     for (const session of this.needs.sessions.numbered()) this.#announce(session)
@@ -134,14 +135,15 @@ export class Takeovers implements LogProjection, TreeListener {
     index: LogIndex,
   ): void {
     const order = stamp - ours.stamp || compare(mark, ours.mark) || compare(server, this.needs.self.publisher)
-    // The same client instance moved here before its previous resumption had replicated, so their Lamport timestamps do
-    // not order the two.
+    // Keep the connection if the entry is from the same client instance and its resumption here is not logged yet. The
+    // client moved here before that entry had replicated, so the entry may have the higher Lamport timestamp although
+    // it is older.
     const hasMovedHere = mark === ours.mark && ours.toldAt === undefined
     if (order > 0) {
       if (!hasMovedHere) this.end(client, mark)
     } else if (order === 0) ours.toldAt = index
-    // An older resumption was logged after this server's entry, so its server may have missed that entry in a snapshot.
-    // Announce it again.
+    // Another server has logged an older claim to the session after this server's newer one. It may have missed the
+    // newer one by loading a snapshot, so announce that again.
     else if (ours.toldAt !== undefined && ours.toldAt < index) this.#announce(ours)
   }
 

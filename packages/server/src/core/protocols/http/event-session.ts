@@ -49,7 +49,10 @@ export class EventSession {
   #isOpen = false
   /** Between SUBSCRIBE and REPLAYED at the start: where live messages will begin. */
   #liveFrom: LogPosition | undefined
-  /** After a gap: retained messages above this index arrive in the stream itself. */
+  /**
+   * The log index at which the last gap ended. Retained messages are fetched again after a gap, but those above this
+   * index arrive as live messages.
+   */
   #gapEnd: LogIndex | undefined
   /** SUBSCRIBE commands whose retained messages and history have not all come. */
   #unanswered = 0
@@ -159,7 +162,8 @@ export class EventSession {
     if (filters.length === 0) return this.#open()
     // The server reports forbidden filters right after the login, so if PONG comes first, there are none.
     if (!this.#beginsWithPast) return this.output.toServer({ type: 'ping' })
-    // On resumption, pass the position, so that the replay ends at the same index as on the first server.
+    // When resuming, include the subscriber's position, so that the requested history ends at the same log index as it
+    // did on the original connection.
     const { epoch, index } = this.#cursor
     this.#subscribe(resume === undefined ? from : { ...from, epoch, index })
   }
@@ -180,8 +184,8 @@ export class EventSession {
     this.#open()
     const { missed, index: to } = answer
     if (missed === undefined || this.request.resume === undefined) return this.#reportIncomplete(answer)
-    // The missed messages were published after the subscriber's position: report a gap, and resend all retained
-    // messages.
+    // A resuming subscriber has missed messages after its position. Report a gap, and resend all retained messages,
+    // since they may have changed in it.
     const { index, pending } = this.#cursor
     this.#cursor = { ...this.#cursor, pending: pending && { ...pending, retainedUpTo: 0 } }
     this.output.write(sse.gap({ command: 'GAP', from: index + 1, to, missed, lineage: [] }, this.#cursor))

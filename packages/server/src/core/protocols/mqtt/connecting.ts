@@ -20,7 +20,10 @@ export class Connecting implements Holder {
   readonly expiryMs: number
   stamp = 0
   will: WillRow | undefined
-  /** Why this connection's will was dropped. Unless an ACL denies the will, the client is admitted, as in Mosquitto. */
+  /**
+   * Why this connection's will was dropped. As in Mosquitto, the client is still admitted without its will, unless the
+   * reason is an ACL denial.
+   */
   willRejection: Rejection | undefined
   isPresent = false
   /** The deadline of the wait for the session's previous connection; undefined when not waiting. */

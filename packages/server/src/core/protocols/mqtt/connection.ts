@@ -156,7 +156,10 @@ export class Connection {
     return this.#unknownName !== undefined
   }
 
-  /** A client that was admitted as `anonymous` must log in again once its name is known, as after a merge. */
+  /**
+   * Disconnects a client that was admitted as `anonymous` under an unregistered name, if that name now has an account,
+   * for example after a partition has healed.
+   */
   checkName(): void {
     const name = this.#unknownName
     if (name !== undefined && !this.#isOver && this.needs.directory.find(name) !== undefined)
@@ -223,8 +226,8 @@ export class Connection {
     if (this.isSessionDue) {
       const isWaiting = session.advance() || this.#deferred.length > 0
       packets = takeCommitted(session.outgoing, committed, undefined)
-      // Packets stay in memory until the turn ends, so they count against the quota until the next one, unless they are
-      // few.
+      // Sent packets stay in memory until the end of this event-loop turn, so a large batch counts against the user's
+      // quota until the next turn.
       const leaving = packets !== undefined && packets.length > minWindow ? packets.length : 0
       session.queueing.account(leaving)
       this.isSessionDue = isWaiting || session.outgoing.length + leaving > 0
@@ -233,7 +236,8 @@ export class Connection {
     const { replies } = this.#receiving!
     if (!isIsolated || !session.isPersistent) packets = takeCommitted(replies, committed, packets)
     if (packets !== undefined) outbox.push({ type: 'mqtt-send', client: client.id, packets })
-    // Answers must not pile up, in the log's queue or for a client that does not read them.
+    // Stop reading from the client while too many replies wait for their log entries to commit, or for the client to
+    // read them.
     const isPiledUp = replies.length + (isWaiting ? session.outgoing.length : 0) > 2 * receiveMaximum
     if (isPiledUp || (isWaiting && this.#defersTooMuch)) readFlow.pause(client, 'subscribing')
     else readFlow.resume(client, 'subscribing')
@@ -377,7 +381,7 @@ export class Connection {
     if (this.#login === undefined) return
     this.logins.remove(this.#login)
     this.#login = undefined
-    // The next login starts at the end of this turn.
+    // Request the end-of-turn work, which starts the next queued login.
     this.needs.turnChanges.note()
   }
 

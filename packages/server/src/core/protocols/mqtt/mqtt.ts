@@ -45,7 +45,7 @@ export class Mqtt implements Adapter {
    * since a fleet has thousands.
    */
   readonly #parked = new Map<Connection, number>()
-  /** A lower bound on the entry numbers that parked connections wait for. */
+  /** No connection in `#parked` waits for an entry with a lower sequence number than this. */
   #firstAwaited = Infinity
   readonly #changedKeys = new Set<string>()
   readonly #logins = new LoginQueue()
@@ -64,7 +64,7 @@ export class Mqtt implements Adapter {
   #knownNames = 0
   /** The applied index at the end of the last turn. */
   #applied: LogIndex = 0
-  /** A stream was started or released after this turn's delivery. */
+  /** Another turn is needed at once, because a delivery stream was started or unpaused after this turn's delivery. */
   hasMore = false
   readonly statistics: Statistics
   readonly drops: DropLog

@@ -66,8 +66,8 @@ export class ProgressLog {
     const { time, watermark } = this.needs
     const isPeriodOver = time.nowMs >= this.#periodEndMs
     if (isPeriodOver) this.#periodEndMs = time.nowMs + periodMs
-    // If this check is late, recent acknowledgements cannot wait for the next one, so treat them all as due for
-    // logging.
+    // Recent acknowledgements normally wait one more check before they are logged. If this check is already an interval
+    // late, log them now.
     if (time.nowMs >= this.#dueMs + sweepEveryMs)
       for (const session of this.#unsettled.keys()) session.awaited = session.sending.newestAcknowledged
     const mark = Math.max(watermark.mark, this.#nextMark(isPeriodOver))

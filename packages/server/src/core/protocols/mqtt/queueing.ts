@@ -80,8 +80,8 @@ export class Queueing {
   deliver(batches: readonly MessageBatch[], matchOf: (message: Stored) => Match | undefined): void {
     const { streams, platform } = this.needs
     if (this.#stoppedAt !== undefined) return
-    // Ignore the quota for a single message to an idle client, and while the stream deduplicates after a truncation,
-    // since rewinding would repeat the messages that it left out.
+    // Ignore the quota for a single message to an idle client. Also ignore it while the stream is skipping duplicates
+    // after a log truncation: reaching the quota rewinds the stream, which would then deliver those duplicates.
     const isSingle = batches.length === 1 && batches[0]!.run.count === 1 && this.isIdle
     this.#bytesLeft = isSingle || streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaLeft
     const most = this.#bytesLeft === Infinity ? Infinity : holdAt
@@ -123,7 +123,8 @@ export class Queueing {
         if (row === undefined) this.sending.abandon(id)
         else this.expectRetained(request, [row], id)
       } else if (this.retainedCapacity >= 0) {
-        // The stream brings the values that were retained after the subscription.
+        // Take only the unsent messages that were retained before the subscription. Later ones arrive through normal
+        // delivery.
         const rows = matching(filter).filter((row) => index <= row.index && row.index <= own)
         this.expectRetained(request, rows, id)
       }

@@ -70,7 +70,10 @@ export class Receiving {
   readonly #open = new LazyMap<number, true>()
   /** The log entry of the client's latest message. */
   published = noWait
-  /** Until this time, the client may be resending messages that are also still on their way from a lost server. */
+  /**
+   * Until this time, messages from the reconnected client may be resends, whose originals can still arrive from its
+   * previous server.
+   */
   readonly #resendsUntilMs: number
 
   constructor(
@@ -153,8 +156,9 @@ export class Receiving {
   }
 
   /**
-   * The message's metadata. It identifies the connection if a merge could order the message after those of the client's
-   * next connection.
+   * The message's metadata. A healing partition can order a message after those of the client's next connection. Where
+   * that could cause a duplicate or an outdated retained value, the metadata names this connection, so that servers can
+   * detect it.
    */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
     const { isolation, levelGate, persistent, time } = this.needs

@@ -356,8 +356,8 @@ export class Sending {
   }
 
   /**
-   * Stops tracking acknowledged messages that follow an unacknowledged one. A persistent session can do so only as far
-   * as it can advance `settledUpTo` to cover them.
+   * Stops tracking messages that were acknowledged out of order. A persistent session must not get them again after a
+   * reconnect, so it forgets only those that its logged progress can summarise, by advancing `settledUpTo`.
    */
   compact(position: LogIndex): void {
     let upTo = position
@@ -377,7 +377,8 @@ export class Sending {
 
   /**
    * The session's progress for the log, with the in-flight packet ids in the order of sending.
-   * @param isFinal include the QoS 1 messages that the stream would bring again anyway, under new ids
+   * @param isFinal also list the packet ids of all in-flight QoS 1 messages. If they are omitted, the next connection
+   * still gets those messages, but under new ids.
    */
   progress(position: LogIndex, isFinal: boolean): ProgressRow {
     const mark = this.markAt(position)
@@ -431,8 +432,9 @@ export class Sending {
   #ensureCapacity(span: number): boolean {
     if (this.#hasCapacity(span)) return true
     this.compact(this.#position)
-    // Compaction fails below feature level 6, or behind a truncated message. Then forget QoS 1 acknowledgements: those
-    // messages may repeat on the next connection, but QoS 2 messages must not.
+    // Compaction may free nothing below feature level 6, or after an unacknowledged message that was truncated from the
+    // log. In that case, forget the acknowledged QoS 1 messages, which may then repeat on the next connection. QoS 2
+    // messages must not repeat, so they stay.
     if (this.#sent.length >= maxSpan) this.#sent.retain(({ qos, state }) => state !== 'done' || qos === 2)
     return this.#hasCapacity(span)
   }

@@ -68,7 +68,8 @@ export class SessionOwnership {
     }
     if (this.#closesByMs === undefined || will === undefined || persistent.get(key, 'w', stamp))
       return undefined
-    // The will has been published, and only a reconnect makes the client announce itself again.
+    // The client's will was published while it was still connected. Close the connection once it is idle, since clients
+    // announce that they are online only when they connect.
     return this.#isSettled(session!) ? willPublished : 'open'
   }
 

@@ -162,8 +162,8 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * Whether this gap loses messages that the session must get. QoS 0 messages do not count, nor those that the previous
-   * connection has passed.
+   * Whether this gap loses messages that the session must get. QoS 0 messages do not count, nor those that the client
+   * has already acknowledged.
    */
   misses({ from, to, missed }: Extract<ClientEvent, { type: 'gap' }>): boolean {
     if (missed === 0) return false
@@ -224,8 +224,8 @@ export class Session implements SendingNeeds {
       return options.qos
     })
     this.#reportRefused(asked, granted)
-    // Log the session's progress, to store its pending retained messages. That also updates its acknowledged position,
-    // which advances only while a subscription needs it.
+    // Log the session's progress, which records the retained messages that it has yet to get. This also refreshes its
+    // logged acknowledged position, which is not kept up to date while no subscription needs it.
     this.logProgress()
     this.outgoing.push([{ type: 'suback', id, reasons: granted }, pending])
   }
@@ -267,11 +267,12 @@ export class Session implements SendingNeeds {
     const over = hasFormer ? this.subscriptions.reached(this.#markAt(position)) : undefined
     if (over !== undefined && over.length > 0) {
       this.#releaseFormer(over)
-      // A progress entry deletes the stored rows of these former subscriptions.
+      // These replaced or ended subscriptions have nothing left to deliver. Logging the session's progress deletes them
+      // from the session table.
       this.logProgress()
     }
-    // With No Local, log the in-flight messages soon. Until then, the client's own later messages count against its
-    // backlog limit.
+    // With No Local, log soon which messages are in flight. Until then, the history keeps every matching message after
+    // them, and counts even the client's own messages against its backlog limit.
     if (this.subscriptions.noLocal > 0 && sending.inFlight > 0 && this.#hasPassedMessages)
       this.#mustRenew = this.isPersistent
     sending.endTurn()
@@ -452,9 +453,10 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * The index up to which messages have been sent, for the logged progress, or undefined if the acknowledged position
-   * suffices. Without it, the history would keep, and charge to the quota, everything after an unacknowledged message:
-   * even messages that are acknowledged, or that ended and No Local subscriptions exclude.
+   * The log index up to which messages have been sent, to include in the logged progress, or undefined if the
+   * acknowledged position suffices. Up to this index, the history keeps only the in-flight messages. Otherwise it would
+   * keep, and charge to the quota, all that follow an unacknowledged one, even if they are acknowledged, excluded by No
+   * Local, or newer than an unsubscribe.
    */
   #sentBeyondMark(position: LogIndex): LogIndex | undefined {
     const { sending, subscriptions } = this
@@ -485,8 +487,8 @@ export class Session implements SendingNeeds {
   #unsentRetained(isFinal: boolean): readonly Assignment[] {
     if (this.queueing.isIdle) return []
     const most = this.isOverQuota ? minWindow : maxUnsent
-    // Progress may be logged in every turn, so only the connection's final entry lists many unsent retained messages by
-    // topic.
+    // Progress may be logged in every turn, so keep it small: list only a few unsent retained messages by topic, and
+    // summarise the rest by filter. The connection's final entry lists more.
     const unsent = new UnsentRetained(isFinal ? most : minWindow, most)
     this.queueing.listRetained(unsent)
     return unsent.assignments
@@ -509,8 +511,8 @@ export class Session implements SendingNeeds {
       ...sending.progress(position, isFinal || (sentUpTo ?? 0) > sending.settledUpTo),
       ...(sentUpTo !== undefined && { sentUpTo }),
     }
-    // While an in-flight message holds back the acknowledged position, logging progress again is useful only after
-    // further messages.
+    // While a message is in flight, the acknowledged position cannot advance. Remember the read position instead, so
+    // that the logged progress counts as stale only after further messages.
     this.#logged = sending.inFlight > 0 ? position : progress.mark
     this.covered()
     this.#mustRenew = false
@@ -518,8 +520,8 @@ export class Session implements SendingNeeds {
     const { key, stamp } = this.holder
     const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])
     const dropsFormer = !isFinal && this.#dropDelivered(progress)
-    // A session with shared subscriptions always logs its own position, which records the group's lost messages that
-    // the client was notified of.
+    // A session with shared subscriptions logs its own position instead of using the server's shared one. At its next
+    // connect, that position shows whether the group has lost messages that the client was not told of.
     this.#follow(!isFinal && this.shares.isEmpty && this.needs.watermark.admits({ ...progress, assigned }))
     return {
       does: 'progress',

@@ -133,9 +133,10 @@ export class Shares {
   }
 
   /**
-   * Queues a group's jobs for the client.
-   * @param noMembersUpTo the log index at which the client joined a group without members, or 0. A group used only by
-   * MQTT clients drops QoS 0 and zero-expiry messages up to it.
+   * Queues a consumer group's jobs for the client.
+   * @param noMembersUpTo if the group had no members when the client joined, the log index of that moment; otherwise 0.
+   * Messages up to it were published with no client connected, so a group of only MQTT clients drops those with QoS 0
+   * or zero expiry.
    */
   #send(shared: string, slices: readonly Slice[], first: number, noMembersUpTo: LogIndex): void {
     const { platform, groups, outbox, retained } = this.needs

@@ -43,8 +43,8 @@ export class AbsentServers {
   }
 
   /**
-   * Updates the deadline for absent servers. Skipped without a disk, since the other servers then usually have none
-   * either.
+   * Updates how long readers wait for unreachable servers to restart with their history. A server without a disk does
+   * not wait: the others then usually have no disk either, and would restart empty.
    */
   look(): void {
     const { options, deadpool, time } = this.needs

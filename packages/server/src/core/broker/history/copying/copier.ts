@@ -50,7 +50,9 @@ export class Copier implements TreeListener {
   #nextRequestMs = 0
   /** Writes happen midway between two fetches, so that no live message is delayed by both. */
   #nextWriteMs = 0
-  /** Whether, as of the last turn, servers that may have the missing ranges can still return. */
+  /**
+   * Whether this server was still waiting, in the last turn, for unreachable servers that may have its missing history.
+   */
   #isAwaiting = true
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
@@ -274,7 +276,10 @@ export class Copier implements TreeListener {
     })
   }
 
-  /** Near its capacity, a server skips the topics of which it has already evicted newer messages, and marks them as lost. */
+  /**
+   * The topics to leave out when copying this range, which are recorded as lost in it. If the archive is nearly full,
+   * these are topics from which it has already evicted newer messages.
+   */
   #omitFrom({ epoch, from, to, toTimestamp }: Range): string[] {
     const { archive, archiver, log } = this.needs
     if (archive.topics.bytes < 0.9 * archiver.capacity) return []

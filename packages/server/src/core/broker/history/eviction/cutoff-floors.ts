@@ -39,8 +39,8 @@ export class CutoffFloors {
    */
   take(filter: string, index: LogIndex, change: 'policy' | 'purge'): CutoffFields {
     const { log, platform, policies } = this.needs
-    // A policy with a byte limit would expose older messages if the change takes some of its topics away, so it needs a
-    // cutoff too.
+    // If the change takes topics or messages away from another policy with a byte limit, older messages would fit that
+    // limit again. Record what has expired under such policies too.
     const relieved = policies
       .all()
       .filter(
@@ -74,15 +74,16 @@ export class CutoffFloors {
   }
 
   /**
-   * A server that was offline cannot count the newer messages that the others dropped for lack of a policy. Messages
-   * before such a loss may therefore have expired, and no policy promises to keep them.
+   * Applies a former count limit to a topic that has no policy now and has lost messages, such as those that other
+   * servers dropped while this one was offline. Lost messages cannot be counted, so the messages before them may be
+   * over the limit, and are treated as expired.
    * @returns the timestamp of the newest such message up to `upTo`, or 0 if there is none
    */
   #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
     const { archive, policies } = this.needs
     if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
     const lost = archive.topics.all.get(topic)?.removedTimestamp ?? 0
-    // Stay below the lost message's timestamp, so that readers are still notified of the loss.
+    // Treat only messages before the lost one as expired, so that readers are still notified of the loss.
     return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
   }
 
@@ -93,7 +94,8 @@ export class CutoffFloors {
     const timestamp = log.at(index)?.timestamp ?? log.baseline().lastTimestamp
     const expiredBy = (policy: RetentionPolicy): Cutoff['policies'][number] => {
       const { filter, ageMs, messages } = policy
-      // A policy narrower than the scope needs no cutoff, because it keeps its topics after the change.
+      // A policy that is more specific than the changed filter still governs its topics afterwards, so nothing needs
+      // recording for it.
       if (!filterCovers(filter, scope) && filterCovers(scope, filter)) return { filter, upTo: 0 }
       const upTo = Math.max(archive.ages.olderThan(ageMs), this.policyEnds.of(policy))
       return { filter, upTo: Math.min(upTo, timestamp), ...(messages < Infinity && { messages }) }
@@ -154,8 +156,8 @@ export class CutoffFloors {
   }
 
   /**
-   * The chunk's runs, newest first. If the chunk is unreadable, the messages that certainly precede `end` count as one
-   * run at its start.
+   * The first timestamp and the count of each run of messages in the chunk, newest first. An unreadable chunk is
+   * approximated by one run: all its messages if it ends by `end`, otherwise only its first.
    */
   #runsIn(chunk: Chunk, end: Timestamp): (readonly [first: Timestamp, count: number])[] {
     const content = this.needs.archive.store.read(chunk)

@@ -16,8 +16,8 @@ const logFileFactor = 2
 const idleWriteBytes = 65_536
 const lastsMs = 60_000
 /**
- * The share of the free space that history may still use during a brief shortage, or below the default free-space
- * floor.
+ * The share of the remaining free disk space that the history may still grow into, during a brief shortage or when free
+ * space is below the default of `--history-min-free`.
  */
 const slackShare = 1 / 8
 const warnEveryMs = 600_000
@@ -108,7 +108,10 @@ export class DiskFloor {
     this.#warn([this.floorBytes + belowFloor, belowFloor, belowReserve].filter((bytes) => bytes > 0).length)
   }
 
-  /** The space that the server's own log takes is not a temporary shortage, so the archive shrinks without delay. */
+  /**
+   * Lowers the archive's size limit at once if the log grows on a nearly full disk. Unlike a shortage that another
+   * program causes, this one will not pass by itself.
+   */
   #yieldToLog(used: number, belowReserve: number): void {
     const { log } = this.needs
     const growth = Math.max(0, log.bytes - (this.#logPeakBytes ??= log.bytes))
@@ -118,8 +121,9 @@ export class DiskFloor {
   }
 
   /**
-   * A server that writes needs working space even if its log keeps its size: the journal is sparse, a checkpoint copies
-   * on write, and eviction follows a write to the archive. It cannot wait for the shortage to end.
+   * Lowers the archive's size limit at once if a server that is writing has too little free disk space. Writes need
+   * extra space even if the log does not grow: the journal is a sparse file, a checkpoint copies on write, and the
+   * archive evicts only after it has written.
    */
   #freeWorkingSpace(used: number, incomingBytes: () => number): void {
     const { archive, log } = this.needs

@@ -25,7 +25,8 @@ const maxWalked = 4_096
 const topicBytes = 8_192
 const freeTopics = 1_024
 /**
- * The topics that match one filter may use at most this multiple of the heap that remains free, as with users' quotas.
+ * The topics that match one filter may use at most this many times the history's remaining heap. One filter thus gets
+ * at most 15/16 of that heap, and leaves some for the others.
  */
 const reserveRatio = 15
 
@@ -34,7 +35,10 @@ interface Portion {
   readonly row: TopicRow
   readonly topic: string
   readonly bytes: number
-  /** For a portion that no subscriber is waiting for, the size of the topic's undelivered messages. Otherwise 0. */
+  /**
+   * The size of the topic's messages that come after this portion. Undelivered messages are a topic's newest, so this
+   * is their size, or 0 if this is the undelivered portion.
+   */
   readonly newer: number
 }
 
@@ -86,9 +90,9 @@ export class Eviction {
   }
 
   /**
-   * Decides which new topics of one batch the archive admits. A branch with so many topics that they would soon be
-   * evicted gets no more, unless a policy or durable filter matches them. Half of the topic heap is reserved for such
-   * matched topics, and no single filter may use all of it.
+   * Decides which new topics of one batch the archive admits. Any topic is admitted while less than half of the
+   * history's heap is used, unless its first topic level has so many topics that they would soon be evicted. Beyond
+   * that, a topic must match a retention policy or durable filter, and no single filter may use all of the heap.
    * @returns a function that gives the cause for refusing a topic, if any; `isReliable` means that an MQTT session
    * would get its messages
    */
@@ -116,8 +120,8 @@ export class Eviction {
   }
 
   /**
-   * Returns a test that is false for a new topic that `admission` would refuse unless a policy or durable filter
-   * matches it.
+   * Returns a quick test of whether the archive has capacity for a new topic that no retention policy or durable filter
+   * matches. It uses the same topic limits as `admission`.
    */
   room(): (topic: string) => boolean {
     const { archive, options } = this.needs
@@ -156,8 +160,8 @@ export class Eviction {
   }
 
   /**
-   * Evicts history that no subscriber is waiting for first, then large backlogs. Backlogs that each fit in half of the
-   * space share at least that half.
+   * Frees space in the archive. History that no subscriber is waiting for is evicted first, then large backlogs. Small
+   * backlogs, which each fit in half of the space, are protected: at least that half is available to them together.
    */
   makeRoom(rules: Rules): void {
     const { archive, options } = this.needs

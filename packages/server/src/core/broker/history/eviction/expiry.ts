@@ -34,7 +34,10 @@ export class Expiry {
   /** The position in the current pass over all topics. */
   #round: Iterator<TopicRow> | undefined
   #cutsLeft = 0
-  /** By topic, the chunks that were reduced to undelivered messages and still hold leased jobs. */
+  /**
+   * By topic, the ranges of the chunks that were stripped of unneeded messages and still hold unfinished consumer group
+   * jobs.
+   */
   readonly #leased = new WeakMap<TopicRow, LeasedSpan[]>()
 
   constructor(
@@ -88,8 +91,8 @@ export class Expiry {
     const kept = judge(oldest, 1, 0)
     if (kept !== 'all') removals.evict(row, rules, shouldEvict)
     if (row.count === 0 || removals.isSpent) return
-    // Stop here: until the next write, the store still lists the evicted chunks that follow a chunk kept for leased
-    // jobs.
+    // If chunks were evicted after one that is kept for unfinished jobs, the store still lists them until the next
+    // write. Stop, so that the steps below do not process them again.
     if (leasedBytes > 0 && row.count < countBefore) return
     // A chunk is rewritten at most once per write.
     if (this.#trim(row, rules)) return
@@ -133,7 +136,8 @@ export class Expiry {
     const [chunk] = this.needs.archive.store.ofTopic(row.topic, row.oldestTimestamp)
     if (chunk === undefined) return 0
     const { first, index } = this.removals.spanOf(chunk)
-    // If the oldest chunk is from the other side of a partition, the trim may also affect any chunk of this log.
+    // A chunk from the other side of a partition has no index in this log (`index` is 0). Trimming by timestamp may
+    // then affect messages at any index, so check the whole log.
     const span = { first, index: index || Infinity, timestamp }
     return rules.keeps(row.topic, span, { count: Infinity, bytes: 0 }) === 'none' ? timestamp : 0
   }
@@ -153,7 +157,8 @@ export class Expiry {
     )
     if (upTo <= row.trimmedUpTo) return false
     row.trimmedUpTo = upTo
-    // Archived ranges overlap in time only if they come from different sides of a partition.
+    // Usually at most one chunk straddles `upTo`. The two sides of a partition overlap in time, however, so there can
+    // be one for each archived range that contains that timestamp.
     const sides = archive.coverage.filter((it) => it.fromTimestamp < upTo && upTo < it.toTimestamp)
     const mixed: Chunk[] = []
     for (const chunk of archive.store.ofTopic(row.topic, Math.max(upTo + 1, row.oldestTimestamp))) {

@@ -11,12 +11,15 @@ export interface LogHoldNeeds extends Pick<TableParts, 'log' | 'options' | 'pres
   readonly archiver: Pick<Archiver, 'capacity' | 'oldestBacklog'>
 }
 
-/** The part of the history's capacity that a purge may fill with backlogs. */
+/**
+ * After a purge, backlogs move from the log to the archive early only if the log fits in this share of the archive's
+ * capacity.
+ */
 const releasedShare = 1 / 4
 
 /**
- * The oldest backlog that the log must keep. It starts after the last purge, unless moving earlier entries to the
- * history could shorten a backlog.
+ * The oldest backlog for which the log must keep its entries. Purged messages can be erased only once they leave the
+ * log, so entries up to the last purge are released, unless the archive might be unable to keep every backlog in full.
  */
 export function logHold(needs: LogHoldNeeds): OldestBacklog {
   const { archiver, log, purges } = needs
@@ -31,7 +34,8 @@ function fitsHistory({ archiver, log, options, presence }: LogHoldNeeds, upTo: L
   const { shareBytes, backlogBytes } = quotasOf(options.limits)
   if (log.bytes > Math.min(backlogBytes, archiver.capacity * releasedShare)) return false
   if (log.bytes <= shareBytes) return true
-  // Only durable filters get the larger `backlogBytes` quota, so an offline user's backlog in this range might not fit.
+  // The log exceeds `shareBytes`, the archive's quota for a user's backlog outside durable subscriptions. An offline
+  // user with messages in this range might therefore lose some.
   for (const [, row] of presence.rows())
     for (const [from, to] of row.connections.length > 0 ? [] : backlogRanges(row, options.limits.offline)) {
       const [low, high] = [Math.max(from, log.base), Math.min(to, upTo)]

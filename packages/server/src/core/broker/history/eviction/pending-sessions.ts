@@ -19,8 +19,9 @@ export class PendingSessions {
    */
   #ahead = new DeadlineQueue<string>()
   /**
-   * The per-server delivery positions that lie before the end of the archive. Sessions that share such a position need
-   * archived messages too.
+   * A server logs one acknowledged position for all its up-to-date MQTT sessions. This string lists the positions that
+   * lie before the end of the archive, whose sessions need archived messages. When it changes, all sessions are
+   * rechecked.
    */
   #passed = ''
   #upTo: LogIndex = 0

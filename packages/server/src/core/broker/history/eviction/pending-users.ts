@@ -25,8 +25,8 @@ export class PendingUsers {
   /** The recipients not in `#listed`, ordered by a lower bound of their backlog's start. */
   readonly #ahead = new DeadlineQueue<string>()
   /**
-   * Users and devices, ordered by the log index at which their idle backlog starts. For an offline one, that is its
-   * whole backlog. For an online one, only durable subscriptions with their own cursors count.
+   * Users and devices, ordered by the start of the backlog that they are not reading. While offline, that is the whole
+   * backlog. While online, it is that of the durable subscriptions with their own cursors.
    */
   readonly #unread = new DeadlineQueue<string>()
 

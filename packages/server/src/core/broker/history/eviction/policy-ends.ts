@@ -1,6 +1,7 @@
 /**
- * Where a policy's byte limit ends: at the newest message that does not fit, in the log and the archive together. The
- * archive keeps that message, hidden, so that the end can be found again after a restart and in a copy.
+ * Finds the boundary of a retention policy's byte limit: the newest message that does not fit, counting both the log
+ * and the archive. The archive keeps that message, hidden from readers, so that the boundary can be found again after a
+ * restart, or by a server that copies the history.
  */
 import { broadcastFilter, type Timestamp } from '@jwp/protocol'
 import type { RetentionPolicy } from '../../retention/policies.js'

@@ -113,8 +113,9 @@ export class Removals {
   }
 
   /**
-   * Drops a flood of new topics in bulk: those that no policy or filter matches, and for which there is neither space
-   * nor a per-topic loss record. Dropping their messages one by one would cost more than delivering them.
+   * A fast path for a flood of new topics, used once the table of per-topic loss records is full. It drops in bulk the
+   * messages of new topics that do not fit the archive and match no policy or filter. Dropping them one by one would
+   * cost more than delivering them.
    * @param slices may mix topics
    * @returns the remaining messages, in single-topic slices
    */

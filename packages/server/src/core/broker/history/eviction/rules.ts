@@ -56,8 +56,8 @@ export interface Span extends Position {
 export type Kept = 'all' | 'some' | 'none'
 
 /**
- * The lowest cursors of the subscribers that need all messages, those above QoS 0, and leased jobs. Infinity if there
- * is none.
+ * The lowest cursor for each kind of subscriber, or Infinity if there is none of that kind. `all` needs every message,
+ * `reliable` only those above QoS 0, and `leased` only a consumer group's unfinished jobs.
  */
 type Cursors = Record<'all' | 'reliable' | 'leased', LogIndex>
 
@@ -80,7 +80,10 @@ export class Rules {
   /** The log ranges that users' backlogs may need, for any topic, since their filters are known only at login. */
   readonly #userBacklogs: readonly Interval[]
   readonly #offlineBacklogs: readonly Interval[]
-  /** The backlog ranges of all users. `#windows` caches those that have ended and contain messages, in order. */
+  /**
+   * The log ranges of all users' backlogs, not merged. `#windows` is a sorted cache of the ranges that have an end and
+   * contain messages.
+   */
   readonly #ranges: readonly Interval[]
   #windows: readonly Interval[] | undefined
   /** Caches `expiredUpTo` by age. */
@@ -106,8 +109,8 @@ export class Rules {
     const quotas = quotasOf(options.limits)
     this.shareBytes = quotas.shareBytes
     this.backlogBytes = quotas.backlogBytes
-    // Give the groups a new version every time, so that they are always reread: there are few, and their leases change
-    // with every job.
+    // `{}` never equals the previous version, so the consumer groups' filters are always reread. There are few groups,
+    // and their leases change with every job.
     const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
     const [absent, present]: [Interval[], Interval[]] = [[], []]
     for (const [recipient, stored, row] of users.before(upTo)) {
@@ -177,8 +180,8 @@ export class Rules {
   }
 
   /**
-   * Whether this interval contains a whole online period of some user's backlog. Loss records must not be merged across
-   * such an interval.
+   * Whether this interval contains a whole range of some user's backlog. Loss records on either side of it must not be
+   * merged, or that user would be told of a loss in a range that lost nothing.
    */
   readonly containsWindow = ([after, upTo]: Interval): boolean => {
     const windows = (this.#windows ??= this.#ranges
@@ -252,8 +255,9 @@ export class Rules {
   }
 
   /**
-   * The timestamp up to which the topic can be trimmed for its policy's byte limit, or 0 if there is no exact limit.
-   * The newest message over the limit is spared, since it marks where the limit ends.
+   * The timestamp up to which the topic's messages can be removed for exceeding the policy's byte limit. The newest
+   * message over the limit is spared, since it marks the boundary. Returns 0 if there is no limit, or it is so large
+   * that only whole chunks are counted.
    */
   beyondBytes(topic: string): Timestamp {
     const policy = this.needs.policies.of(topic || undefined)

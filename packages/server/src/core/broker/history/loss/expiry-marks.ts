@@ -1,8 +1,10 @@
 /**
- * Tracks, per retention policy, the position up to which messages were removed without a per-topic loss record. A
- * reader that starts before that position may have missed messages. When too many topics lose messages to record each,
- * durable filters get their own positions, which only their topics advance. `LostTopics` narrows the answer for all
- * other filters.
+ * Coarse records of removed messages, for topics that have no loss record of their own. Each retention policy has one
+ * log position, up to which its messages may be gone. A reader that starts before that position may have missed
+ * messages.
+ *
+ * When too many topics lose messages to record each, every durable filter gets its own position, so that losses in
+ * unrelated topics do not count for it. For all other filters, `LostTopics` narrows the losses by topic name.
  */
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../../retention/policies.js'
@@ -46,8 +48,8 @@ const earlier = (a: Position, b: Position): Position => ({
 export class ExpiryMarks {
   readonly #positions = new Map<string, Position>()
   /**
-   * Loss positions by durable filter. The policies' positions include these losses too, so an entry can be dropped at
-   * any time.
+   * By durable filter, the position up to which its messages may be gone. An entry can safely be dropped, since the
+   * coarser per-policy `#positions` include the same losses.
    */
   readonly #tracked = new Map<string, Position>()
   /** Caches `tracked`, which every write of the history needs. Undefined after a change. */
@@ -167,7 +169,8 @@ export class ExpiryMarks {
   }
 
   /**
-   * Gives each new policy its own position, starting from the default policy's. Call before recording further losses.
+   * Starts tracking losses separately for each new retention policy, which inherits the losses recorded so far under
+   * the default retention. Call before recording further losses.
    */
   addPolicies(): void {
     for (const { filter } of this.policies.all()) this.#advance(filter, origin)

@@ -132,7 +132,7 @@ export class Losses {
     return this.needs.expected(this.holes).some((range) => overlaps(range, after, before))
   }
 
-  /** Whether selected messages between these timestamps may be missing, although their policy's age allows them. */
+  /** Whether selected messages between these timestamps may be missing although they have not expired by age. */
   isIncomplete(selection: Selection, after: Timestamp, before: Timestamp): boolean {
     const { archive, policies, expected } = this.needs
     for (const { topic, removedTimestamp } of archive.topics.withRemovals) {

@@ -13,8 +13,8 @@ import { without, type Range } from '../storage/ranges.js'
 export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: PublisherId, from: number, to: number]
 
 /**
- * The log ranges in which the other side of a partition had the messages that a `skip` entry stands for. If their
- * publisher changed sides, they may be in a third log too.
+ * The position of a `skip` entry, and the ranges of the other partition side's log that held the skipped messages. The
+ * ranges identify the right copy, since a publisher that changed sides may have put the same messages in a third log.
  */
 export type SkipOrigin = readonly [epoch: Epoch, index: LogIndex, ranges: readonly Range[]]
 
@@ -53,8 +53,8 @@ export class Skips {
   }
 
   /**
-   * Given messages from the other side of a partition, returns those that the history has nowhere else, in order. In
-   * doubt a message is repeated rather than left out.
+   * Given messages from the other side of a partition, returns those that the history has nowhere else, in order. If
+   * that is uncertain, the message is included: a duplicate is better than a loss.
    * @param ours the ranges of this log
    * @param readable the ranges in the log or the archive
    */
@@ -75,8 +75,8 @@ export class Skips {
   }
 
   /**
-   * The sequence numbers in [`low`, `high`] for which the skips in `log` refer to this slice, directly or through
-   * earlier merges.
+   * Yields the sequence numbers in [`low`, `high`] that a merge skipped in `log`, and for which this slice is the copy
+   * to read. It recurses, since the log that they came from may itself have skipped them in an earlier merge.
    */
   *#skippedIn(
     slice: Slice,

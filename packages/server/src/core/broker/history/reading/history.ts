@@ -27,7 +27,10 @@ export type PolicyFloors = (topic: string) => Timestamp
 export interface Wanted {
   readonly filters: readonly string[]
   readonly broadcasts: boolean
-  /** The retention limits from `policyFloors`. Absent for a backlog, which outlasts its topics' policies. */
+  /**
+   * Hides the messages that retention policies exclude. Absent for a backlog, whose messages are delivered even beyond
+   * those limits.
+   */
   readonly floors?: PolicyFloors | undefined
   /** Losses of QoS 0 messages do not count. */
   readonly reliableOnly?: boolean
@@ -80,8 +83,9 @@ export class History {
   }
 
   /**
-   * Returns each topic's retention limit, fixed at first use, so that a reader either gets each later message or
-   * reports it as missed.
+   * Returns a lookup of the timestamp up to which retention hides a topic's messages. Each answer is frozen at first
+   * use, so that a message that expires during a read is either delivered or reported as missed, never silently
+   * skipped.
    */
   policyFloors(): PolicyFloors {
     const { archive, options, policies } = this.needs
@@ -262,8 +266,8 @@ export class History {
   }
 
   /**
-   * An index that precedes all kept messages from this timestamp on. It is the highest such index if that is still in
-   * the log.
+   * A log index from which to read in order to get all stored messages from this timestamp on. It is exact within the
+   * log, but may be earlier than necessary within the archive.
    */
   indexBefore(timestamp: Timestamp, end: LogIndex, holes: readonly Range[]): LogIndex {
     const { log, archive } = this.needs
@@ -288,8 +292,9 @@ export class History {
   }
 
   /**
-   * Filters a scan of another partition's range to the messages that exist nowhere else. Old messages always pass,
-   * since expired publishers get no `skip` entry.
+   * Filters a scan of history from the other side of a partition, keeping the messages that the merge did not append to
+   * this log. `skip` entries identify those, but none is logged for an expired publisher, so messages older than the
+   * session lifetime are always kept.
    */
   *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
     const { archive, log, options } = this.needs
@@ -314,7 +319,8 @@ export class History {
     const { archive, log, logTopics, options, policies } = this.needs
     const policy = policies.of(topic || undefined)
     const { retentionMs, backlogMs } = options.limits
-    // Dead letters are read from the history, and kept like a backlog.
+    // Without a policy, the default age limit applies. Dead letters are kept at least as long as a backlog, since the
+    // history is the only place to read them from.
     if (policy === undefined)
       return archive.ages.olderThan(isDeadLetterTopic(topic) ? Math.max(retentionMs, backlogMs) : retentionMs)
     const expired = archive.ages.olderThan(policy.ageMs)
@@ -323,8 +329,8 @@ export class History {
     const row = archive.topics.all.get(topic)
     let excess = logTopics.totalsAfter(topic, archive.endIn(log)).count + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
-    // If the policy's count is met, earlier removals are not a gap. A copied loss record is only an upper bound, so cap
-    // it before the first kept message.
+    // The topic has as many messages as its policy allows, so older removed ones count as expired, not as a gap. A loss
+    // record copied from another server may overstate the removals, so cap it before the first stored message.
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
     for (const chunk of archive.store.ofTopic(topic, 0)) {

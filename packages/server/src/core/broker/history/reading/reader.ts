@@ -50,7 +50,10 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
    * that is being copied.
    */
   readonly isByTime?: boolean
-  /** Retention policies apply up to this position. Default: nowhere, since a backlog outlasts them. */
+  /**
+   * Retention policies hide messages only up to this position. By default they hide none, since a backlog is delivered
+   * even beyond their limits.
+   */
   readonly policiesUpTo?: ReadPosition
   /** Leave out messages before this timestamp. */
   readonly since?: Timestamp | undefined
@@ -137,7 +140,10 @@ export class Reader {
   #counted: LogIndex
   /** The log that the reader started on equals this server's current log up to this index. */
   #common: LogIndex = Infinity
-  /** The truncated messages after `#common`, and the ranges that a snapshot has replaced. */
+  /**
+   * The messages that were truncated from the log during this read, kept so that they can still be returned.
+   * `#replaced` has the ranges that a snapshot has overwritten meanwhile.
+   */
   #truncated: Slice[] = []
   readonly #replaced: Interval[] = []
 
@@ -165,8 +171,8 @@ export class Reader {
   }
 
   /**
-   * Whether the losses ahead are final. Until other servers have given a final answer, they reflect this server's view
-   * or the latest answer.
+   * Whether the losses reported for the unread range are final. While other servers may still supply missing messages,
+   * the reported losses are based on this server's history or on the latest answer.
    */
   get lossesAre(): RemoteState['state'] {
     return this.#current.remote?.state ?? 'final'
@@ -447,7 +453,8 @@ export class Reader {
   }
 
   /**
-   * Keeps the truncated messages, since the client's stream treats them as delivered when they reappear.
+   * Call when the log is truncated. The reader keeps the truncated messages and still returns them, because the
+   * client's live stream will skip them as already delivered when they are logged again.
    * @param runs the truncated entries, oldest first
    */
   truncateTo(end: LogIndex, runs: readonly LogRun[]): void {

@@ -39,7 +39,8 @@ export class RecentBatches {
 
 function inLanes(chunks: Chunk[]): Chunk[][] {
   const lanes: Chunk[][] = []
-  // Topics mostly alternate, so try the list of chunks that was extended least recently.
+  // The lanes (lists of non-overlapping chunks) in the order in which they were extended. Topics mostly alternate, so
+  // if a chunk does not fit the latest lane, try the one that was extended longest ago.
   const turns: Chunk[][] = []
   let next = 0
   for (const chunk of chunks.sort((a, b) => a.first - b.first)) {

@@ -137,7 +137,8 @@ export function* merge(scans: Iterable<Iterator<Found>>, isBackward: boolean): G
   for (; heap.length > 0; sink(heap)) {
     const head = heap[0]!
     const { run, index } = head.item
-    // Two batches of messages overlap in time only if they are from different sides of a partition.
+    // Take messages only up to the next scan's first timestamp. That splits a batch only if the two overlap in time,
+    // which happens when they are from different sides of a partition.
     const count = run === undefined || run.count === 1 ? 1 : Math.max(1, secondKey(heap) - head.key)
     if (run === undefined || count >= run.count) {
       yield head.item

@@ -61,7 +61,7 @@ export class MessageAges {
     return this.#marks[firstWhere(this.#marks, ([, atMs]) => atMs >= limitMs) - 1]?.[0] ?? 0
   }
 
-  /** Drops a mark if its successor is nearly as old as its predecessor. */
+  /** Keeps the list of age marks short, by dropping each mark whose two neighbours are nearly the same age. */
   #thinOut(): void {
     let keptMs = -Infinity
     this.#marks = this.#marks.filter(([, atMs], k, marks) => {

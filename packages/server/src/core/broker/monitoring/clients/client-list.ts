@@ -69,7 +69,7 @@ export function* listClients(
   const collector = new PageCollector<KnownClient | ClientSummary>(request)
   const matches = matcherOf(selection)
   let skipped = 0
-  /** The usual lists, by id or by lag, pass over most clients by their client id alone. */
+  /** A fast path for lists sorted by id or lag: skips a client if its id alone shows that it cannot be on the page. */
   const isWanted = (client: ClientState): boolean => {
     const id = client.member?.clientId
     if (

@@ -133,7 +133,8 @@ function viewOfStream(needs: QueryParts, client: ClientState): ClientView {
       { filter, after: Math.max(after, durable.get(filter) ?? Infinity), upTo },
     ])
   const memberships = members.of(client.id)
-  // An anonymous client confirms only now and then.
+  // Only named users' confirmations are tracked. An anonymous client confirms too rarely for an in-flight count, so it
+  // shows no unconfirmed messages.
   const confirmed = client.features.confirmsDelivery ? tracker.confirmedBy(client.id) : undefined
   return {
     subscriptions: [
