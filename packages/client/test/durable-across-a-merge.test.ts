@@ -13,7 +13,10 @@ const message = (epoch: string, index: number, n: number, more: object = {}): ob
 const delivered = (bench: CoreBench): string[] =>
   bench.takeAll('deliver').map(({ broadcast, subscription }) => `${broadcast.n} for ${subscription ?? 'all'}`)
 
-/** The subscription has message 1 (retained) and 2, its client has also seen 3, and the new log has none of them. */
+/**
+ * A client whose subscription received messages 1 (retained) and 2, and was suspended before message 3 arrived. The
+ * client has then failed over to the partition's winning side, whose log has none of the three.
+ */
 function suspendedOnWinningSide(): CoreBench {
   const bench = new CoreBench({ username: 'ann', secret: 'secret', device: 'phone', cursors: true })
   const welcome = {

@@ -1,4 +1,7 @@
-/** Socket.IO's adapter contract for one namespace. A command selects this node's sockets at the call. */
+/**
+ * Implements Socket.IO's adapter interface for one namespace. An operation such as a broadcast selects its local
+ * sockets when it is called, not when it returns from JWP's log.
+ */
 import type { Namespace, Socket } from 'socket.io'
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import { Broadcasts, type Emit } from './broadcasts.js'
@@ -65,7 +68,10 @@ export class JwpAdapter extends Adapter implements Receiver {
     await link.closeIfUnused()
   }
 
-  /** Socket.IO does not handle a rejection, and the link reports a failure to join. */
+  /**
+   * Never rejects, because Socket.IO would not handle that. If this node cannot join the others, `Link` reports the
+   * error.
+   */
   override serverCount(): Promise<number> {
     const count = (): number => this.#link.nodes.all.size
     return this.#link.nodes.ready.then(count, count)
@@ -104,7 +110,8 @@ export class JwpAdapter extends Adapter implements Receiver {
     const sockets = selectSockets(this, opts)
     const timeoutMs = opts.flags?.timeout ?? this.#link.settings.requestTimeoutMs
     const id = this.#broadcasts.expectAcks(sockets, timeoutMs, ack)
-    // Socket.IO is about to ask for the same number, and waits for that many counts, whichever nodes answer.
+    // Socket.IO calls `serverCount` next, and expects that many calls of `onCount`. Make exactly that many, however
+    // many nodes answer, with the total number of receivers in the first.
     const servers = this.serverCount()
     const counted = (remote: number): void =>
       void servers.then((count) => {
@@ -187,7 +194,8 @@ export class JwpAdapter extends Adapter implements Receiver {
 
   missedMessages(): void {
     const sockets = [...this.nsp.sockets.values()]
-    // After a restore from a backup, the history looks complete to the clients that are away.
+    // Log the gap, so that disconnected clients cannot recover across it. If JWP was restored from a backup, its
+    // history would otherwise look complete.
     if (this.#recovery) this.#publish({ kind: 'gap', to: everyone })
     // The sessions must have ended before their clients arrive at other nodes.
     void Promise.resolve(this.#recovery?.endAll()).then(() => sockets.forEach(({ conn }) => conn.close()))
@@ -218,7 +226,8 @@ export class JwpAdapter extends Adapter implements Receiver {
     const sockets = this.#recovery?.unseenBy(selected, entry) ?? selected
     switch (message.kind) {
       case 'emit':
-        // The first release also logs a `socket.emit` with an acknowledgement.
+        // Ignore a packet with an id. It is a `socket.emit` with an acknowledgement, which only the adapter's first
+        // release publishes.
         return message.packet.id === undefined ? this.#broadcasts.foreign(sockets, entry) : undefined
       case 'emit-with-ack': {
         const timeoutMs = message.to.flags?.timeout ?? link.settings.requestTimeoutMs
@@ -290,7 +299,10 @@ export class JwpAdapter extends Adapter implements Receiver {
     })
   }
 
-  /** An asynchronous `disconnect` handler may outlast `io.close()`. The server then rejoins for its request. */
+  /**
+   * An asynchronous `disconnect` handler may make a request after `io.close()`. The link to the cluster is then
+   * reopened until that request has finished.
+   */
   #linkForRequest(): Link {
     const link = this.#openLink()
     if (this.#isClosed) void link.closeIfUnused()

@@ -1,11 +1,14 @@
-/** The newest entries of a namespace, while recoveries need them: history that ends exactly where live entries begin. */
+/**
+ * Caches a namespace's newest log entries while sessions are being recovered. Live entries are appended and older ones
+ * are loaded from JWP's history, with no gap or overlap between them.
+ */
 import type { Connection } from '@jwp/client'
 import type { Entry } from './messages.js'
 
 const maxBytes = 64 * 1_024 * 1_024
 const bytesOf = ({ raw }: Entry): number => 500 + String(raw.activity['text']).length
 
-/** The clients of a failed node return together, and share one reading of the history. */
+/** One cache serves all recoveries, since the clients of a failed node reconnect together and need the same history. */
 export class Backlog {
   #entries: Entry[] = []
   #bytes = 0
@@ -38,15 +41,18 @@ export class Backlog {
     for (const old of this.#entries.splice(0, this.#entries.length >> 1)) this.#bytes -= bytesOf(old)
   }
 
-  /** Pages backwards from a live entry, since a forged cursor could stall the connection's other history requests. */
+  /**
+   * Loads the history back to this timestamp. It pages backwards from a live entry rather than forwards from the
+   * client's offset, since a forged offset could stall the connection's other history requests.
+   */
   async reach(timestamp: number): Promise<void> {
     while ((this.#entries[0]?.raw.timestamp ?? 0) > timestamp && this.#bytes < maxBytes)
       if (!(await (this.#loading ??= this.#loadPage().finally(() => (this.#loading = undefined))))) return
   }
 
   /**
-   * The entries after this timestamp, or undefined if no entry has it. Retention removes the oldest first, so that
-   * entry proves that the rest are complete.
+   * The entries after this timestamp, or undefined if no entry has exactly this timestamp. Retention removes the oldest
+   * entries first, so if that entry still exists, all later ones do.
    */
   after(timestamp: number): Entry[] | undefined {
     const index = this.#entries.findLastIndex(({ raw }) => raw.timestamp === timestamp)

@@ -8,7 +8,10 @@ import { isRecoverable, withOffset, type Command, type Entry, type Packet } from
 export type Emit = Extract<Command, { packet: Packet }>
 
 export class Broadcasts {
-  /** @param hasOffsets with recovery, `onAnyOutgoing` listeners see an event's offset, and so wait for the log too */
+  /**
+   * @param hasOffsets whether events carry a recovery offset. It is known only once the event is logged, and
+   * `onAnyOutgoing` listeners must see it, so they are then called at delivery instead of at the emit
+   */
   constructor(
     private readonly nsp: Namespace,
     private readonly link: Link,
@@ -81,7 +84,10 @@ export class Broadcasts {
     }
   }
 
-  /** An exception has no caller any more, and must not cost other sockets the event. */
+  /**
+   * Calls the `onAnyOutgoing` listeners at delivery. Their exceptions are only reported, since `emit` may have returned
+   * already and the other sockets must still get the event.
+   */
   #notifyLate(socket: Socket, packet: Packet): void {
     try {
       notifyOutgoing(socket, packet)

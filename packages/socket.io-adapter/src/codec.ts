@@ -47,7 +47,8 @@ function detach(value: unknown, path: string[], found: Found): unknown {
     ])
     return null
   }
-  // Recovery in memory returns the very same `socket.data`, and a parser other than JSON may know dates.
+  // Preserve Maps and Sets in sessions, since the in-memory adapter recovers `socket.data` unchanged. Preserve Dates
+  // too, which a custom Socket.IO parser may support.
   if (found.kind === 'session' && (types.isMap(value) || types.isSet(value))) {
     const items = detach([...(value as Iterable<unknown>)], path, found)
     found.flattened.push([[...path], types.isMap(value) ? 'Map' : 'Set'])

@@ -1,4 +1,7 @@
-/** Commands from a process that serves no sockets. It only publishes, so no request waits for it. */
+/**
+ * Lets a process without a Socket.IO server send events and commands to the servers' clients. It only publishes and
+ * does not count as a server, so requests do not wait for its answer.
+ */
 import type { Connection } from '@jwp/client'
 import { Losses } from './losses.js'
 import { eventPacket, topicOf, type Command, type Target } from './messages.js'

@@ -12,13 +12,13 @@ type Identity = Pick<SavedSession, 'generation' | 'key' | 'login' | 'sid' | 'top
 const [smallRooms, smallData] = [16, 1_000]
 
 export class HeldSession {
-  /** Undefined from the claim until Socket.IO has connected the socket. */
+  /** The session's socket. Undefined during a recovery, until Socket.IO has connected the new socket. */
   socket: Socket | undefined
   /** Until the socket connects: its `socket.data`, the replay's log position, and the missed events found so far. */
   data: unknown
   position: Point = [0]
   missed: unknown[][] = []
-  /** The offset that this generation has recovered from. */
+  /** The offset that the client presented when this node recovered the session, or 0 for a new session. */
   offset = 0
   isEnded = false
   timer: NodeJS.Timeout | undefined
@@ -34,7 +34,10 @@ export class HeldSession {
     readonly rooms: Rooms,
   ) {}
 
-  /** A killed node saves no disconnect, so sessions are saved whole at this interval. */
+  /**
+   * Attaches the socket, and saves the whole session every `refreshMs`. A node that is killed cannot save its sessions,
+   * so a recent save must always exist.
+   */
   connected(socket: Socket, refreshMs: number): void {
     this.socket = socket
     clearTimeout(this.timer)
@@ -90,7 +93,10 @@ export class HeldSession {
     }
   }
 
-  /** After the current handler, so that one save has all its changes, including those to `socket.data`. */
+  /**
+   * Schedules a save for after the current handler, so that one save has all of the handler's changes, including those
+   * to `socket.data`. Returns the list that collects the room changes.
+   */
   #saveSoon(): RoomChange[] {
     if (this.#changes !== undefined) return this.#changes
     const changes = (this.#changes = [])

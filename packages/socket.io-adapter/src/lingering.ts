@@ -1,6 +1,7 @@
 /**
- * A socket that `io.close()` has disconnected still gets the events that were emitted before. Their offsets tell a later
- * replay that the client has everything up to there, so it must get the events of other nodes until then too.
+ * Keeps delivering other nodes' events to a socket that `io.close()` has disconnected, until this node's pending events
+ * have reached it. Those events advance the client's recovery offset, so a later recovery would skip any event that was
+ * logged before them and not delivered.
  */
 import type { Socket } from 'socket.io'
 import { encodePacket } from './internals.js'
@@ -25,7 +26,8 @@ export function linger(link: Link, topic: string, socket: Socket, rooms: Rooms):
         socket,
         encodePacket(socket.nsp, { ...message.packet, data: withOffset(message.packet, entry) }),
       )
-    // The session is saved already, so only the replay can apply a change to it. It then brings the last events too.
+    // A command such as a room change cannot be applied here, because the session is already saved. Stop writing to the
+    // socket, so that its recovery replays this command and the events after it.
     else if (!('packet' in message) && message.kind !== 'fetch') writer.mute(socket)
   }
   observers.add(observe)

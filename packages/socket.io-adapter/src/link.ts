@@ -17,7 +17,10 @@ import { Writer } from './writer.js'
 export interface Receiver {
   receive(entry: Entry): void
   missedMessages(): void
-  /** Called before the first entry of the log that has replaced this node's. */
+  /**
+   * Called when a merge after a partition has replaced the log that this node was reading, before the new log's first
+   * entry.
+   */
   merged(seen: Seen): void
 }
 
@@ -73,7 +76,8 @@ export class Link {
       `${prefix}/answers/${this.node}`,
       `$members/${prefix}/nodes/+`,
     ])
-    // Marks where this node's subscription has begun. If that is denied, so is joining, which reports it.
+    // `hello` marks the point in the log from which this node receives messages. A failure is ignored: ACLs that deny
+    // it also deny joining the nodes' room, which reports the error.
     this.#announce('hello')
     this.#lostNodes = new LostNodes(partitionTimeoutMs, () => {
       report(`a server has been cut off for ${partitionTimeoutMs} ms; requests leave it out until it returns`)
@@ -175,7 +179,10 @@ export class Link {
     this.outbox.publish(`${this.settings.prefix}/events`, { kind }).catch(() => undefined)
   }
 
-  /** Presence overtakes buffered messages, among which may be the last answer of a node that has left. */
+  /**
+   * Rechecks the open requests when the set of nodes changes. This is deferred because presence events overtake
+   * buffered messages, which may include the last answer of a node that has left.
+   */
   readonly #checkRequests = (): void => {
     setImmediate(() => this.requests.open.forEach((request) => this.requests.check(request)))
   }
@@ -186,7 +193,10 @@ export class Link {
     for (const receiver of this.receivers.values()) receiver.missedMessages()
   }
 
-  /** The `rewound` event overtakes buffered messages. An echo arrives only after all messages of the replaced log. */
+  /**
+   * Handles a log truncation. The `rewound` event overtakes buffered messages of the old log, so publish a marker: once
+   * it comes back, all of those have been read.
+   */
   readonly #onRewound = ({ index }: { index: number }): void => {
     const request = randomUUID()
     const end = this.merges.expect(index)

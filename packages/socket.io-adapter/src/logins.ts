@@ -1,6 +1,6 @@
 /**
- * Fingerprints of clients' credentials. A client keeps presenting its session after a logout, even with another user's
- * login.
+ * Fingerprints of clients' credentials, which tie a session to its login. They are needed because a Socket.IO client
+ * keeps presenting its old session id after a logout, even when another user logs in.
  */
 import { randomUUID } from 'node:crypto'
 import type { Namespace, Socket } from 'socket.io'
@@ -40,7 +40,7 @@ export class Logins {
   }
 
   /**
-   * Salted with the private session id, since the log keeps it.
+   * The fingerprint of a socket's credentials. It is stored in the log, so it is salted with the private session id.
    * @param socket by default, the one that Socket.IO is about to create
    */
   of(pid: string, socket?: Socket): string {

@@ -17,8 +17,9 @@ export class Losses {
   ) {}
 
   /**
-   * After an overflow, the clients must reconnect to notice their loss. An invalid or denied event would just fail again
-   * when they do.
+   * Records and announces that a command could not be published. If the outbox overflowed, the affected clients are
+   * made to reconnect, so that they notice the loss. For an invalid or denied event they are not, since it would only
+   * fail again.
    * @returns undefined if no socket misses anything
    */
   add(topic: string, command: Command, error: unknown): Loss | undefined {

@@ -1,6 +1,7 @@
 /**
- * Nodes that have left room presence, but may be running beyond a partition. A node has certainly ended if it has said
- * so, or if its own JWP server has removed it. Otherwise that server is lost too, and only a timeout can decide.
+ * Tracks Socket.IO nodes that have disappeared from the presence room, but may still be running across a partition. A
+ * node has certainly ended if it announced its shutdown, or if its own JWP server removed it from the room. Otherwise
+ * that JWP server is unreachable too, and the node counts as running until a timeout.
  */
 import type { Broadcast } from '@jwp/client'
 

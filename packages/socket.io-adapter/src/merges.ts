@@ -1,15 +1,19 @@
 /**
- * Finds the point in a node's stream where a merge has replaced its log. Messages that it had applied from the old log
- * are logged again later, with new timestamps. Its connection discards those copies, and a replay must too.
+ * Detects where, in the messages that a node receives, a merge after a partition has replaced the log. Messages from
+ * the old log are then logged again with new timestamps. The JWP client discards those duplicates in live delivery, and
+ * a session recovery must discard them too.
  */
 import type { Broadcast } from '@jwp/client'
 
-/** By publisher: the number of its last message that the node had applied of the replaced log. */
+/** For each publisher, the highest sequence number that this node had received from a log that a merge has replaced. */
 export type Seen = ReadonlyMap<string, number>
 
 type Position = Pick<Broadcast, 'epoch' | 'index' | 'n' | 'publisher'>
 
-/** More than a session remembers, so that forgetting the oldest cannot go unnoticed. */
+/**
+ * The most publishers to track. It exceeds a session's limit (`maxSeen` in rooms.ts), so if a merge affects a forgotten
+ * publisher, the sessions end instead of recovering with duplicates.
+ */
 const maxPublishers = 10_000
 
 export class Merges {
@@ -19,14 +23,20 @@ export class Merges {
   readonly #rewinds = new Set<{ readonly index: number }>()
   #previous: Position | undefined
 
-  /** Records that the log has been replaced after this index. @returns a function to call once the stream is past it */
+  /**
+   * Records that the log has been replaced after this index.
+   * @returns a function to call once all buffered messages of the old log have been read
+   */
   expect(index: number): () => void {
     const rewind = { index }
     this.#rewinds.add(rewind)
     return () => this.#rewinds.delete(rewind)
   }
 
-  /** @returns what was seen of the replaced log, if this message is the first after it */
+  /**
+   * Records a received message.
+   * @returns if it is the first after a merge, each publisher's last sequence number in the replaced part of the log
+   */
   take({ epoch, index, n, publisher }: Position): Seen | undefined {
     const previous = this.#previous
     const seen =

@@ -11,8 +11,9 @@ export const eventPacket = 2
 export type Sent = [node: string, seq: number]
 
 /**
- * A moment at a node: how far it had applied the log, and its last command if that was still on its way. A node's own
- * commands choose their receivers at the call, and those of other nodes when they arrive.
+ * A point in time at a node: the timestamp of its last applied log entry, and its newest command that had not yet
+ * returned from the log. Both are needed to order a room change against commands, since a node's own commands select
+ * their sockets when called, and those of other nodes on arrival.
  */
 export type Point = readonly [timestamp: number, sent?: Sent | null | undefined]
 
@@ -34,17 +35,20 @@ export interface SavedSession {
   state: 'claimed' | 'connected' | 'disconnected' | 'ended'
   /** A hash of the private session id, which is a credential. */
   key: string
-  /** The topic of its namespace. */
+  /** The JWP topic of the session's namespace. */
   topic: string
   sid: string
-  /** Each recovery raises it, which outdates whatever the previous holder still saves. */
+  /** Incremented by each recovery, so that late saves by the session's previous node are ignored. */
   generation: number
-  /** Only for the first release, which takes over from a running holder if the client's offset exceeds this. */
+  /**
+   * Read only by the adapter's first release, which takes a session from a running node if the client's offset exceeds
+   * this.
+   */
   offset: number
-  /** The holder had applied the log up to this timestamp. */
+  /** The timestamp up to which the saving node had applied the log. */
   position: number
   positionSent?: Point[1]
-  /** How many merges had reordered the holder's log. */
+  /** How many times a merge after a partition had replaced the log that the saving node was reading. */
   merges?: number
   /** A hash of what the client had logged in with. */
   login?: string | undefined
@@ -52,7 +56,10 @@ export interface SavedSession {
   data: unknown
 }
 
-/** What has changed since the previous save. The first release cannot apply it, and takes the session for ended. */
+/**
+ * A session's changes since its previous save. `state` is `ended` so that the adapter's first release, which cannot
+ * apply changes, does not recover an outdated session.
+ */
 export interface SessionUpdate extends Pick<
   SavedSession,
   'generation' | 'key' | 'kind' | 'position' | 'positionSent'
@@ -62,16 +69,19 @@ export interface SessionUpdate extends Pick<
   changedData?: [data: unknown] | undefined
 }
 
-/** Asks the holder of a session to disconnect its socket and save it. */
+/** Asks the node that holds a session to disconnect the socket and save the session, so that it can be recovered. */
 export type Handover = { sid: string; offset: number; login: string }
 
 export type Command =
   | { kind: 'emit' | 'emit-with-ack'; to: Target; packet: Packet }
   | { kind: 'join' | 'leave'; to: Target; rooms: string[] }
   | { kind: 'disconnect'; to: Target; close: boolean }
-  /** The first release ignores the optional fields, and answers with the details of its sockets. */
+  /** A node on the adapter's first release ignores `roomsOnly` and `handover`, and answers as for `fetchSockets`. */
   | { kind: 'fetch'; to: Target; roomsOnly?: true; handover?: Handover }
-  /** `lost` stands for a command that could not be published, and `gap` for those that the log may have lost. */
+  /**
+   * Notices that the target sockets have missed commands. `lost`: a command could not be published. `gap`: the log may
+   * have lost some.
+   */
   | { kind: 'lost' | 'gap'; to: Target; reconnect?: boolean }
   | { kind: 'merged'; merges: number }
   | { kind: 'server-emit'; args: unknown[] }
@@ -82,10 +92,13 @@ export type Command =
 
 export type Message = Command & { node: string; request?: string | undefined; seq?: number | undefined }
 
-/** A log entry, with the message that it completes. */
+/** A log entry and its decoded message. If a message is split over several entries, only the last has `message`. */
 export type Entry = { readonly raw: Broadcast; message?: Message | undefined }
 
-/** An acknowledgement callback exists only at its own node, and volatile events may be dropped. */
+/**
+ * Whether a recovery replays this event. It does not replay volatile events, or those with an acknowledgement, whose
+ * callback exists only at the emitting node.
+ */
 export const isRecoverable = ({ packet, to }: { packet: Packet; to: Target }): boolean =>
   packet.id === undefined && to.flags?.volatile !== true
 

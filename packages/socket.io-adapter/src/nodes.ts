@@ -1,4 +1,4 @@
-/** The running Socket.IO servers, from room presence. */
+/** Tracks the running Socket.IO servers (nodes), which all join one JWP presence room. */
 import type { Connection, Room } from '@jwp/client'
 import type { LostNodes } from './lost-nodes.js'
 
@@ -8,7 +8,10 @@ type State = { nodes: string[] }
 const graceMs = 400
 const retryMs = 1_000
 
-/** A member is a connection, which several servers may share. */
+/**
+ * The ids of the local nodes in each presence room. Socket.IO servers that share a JWP connection are a single room
+ * member, whose state lists them all.
+ */
 const sharing = new WeakMap<Room<State>, Set<string>>()
 
 export class Nodes {

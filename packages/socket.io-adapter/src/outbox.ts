@@ -41,7 +41,7 @@ export class Outbox {
     return this.#isFull
   }
 
-  /** Counts memory that is held until JWP answers, or with a negative size releases it. */
+  /** Adds to the memory that counts towards the outbox's limit while waiting for JWP. A negative size releases it. */
   account(size: number): void {
     this.#size += size
     this.#isFull = this.#size > (this.#isFull ? maxSize / 2 : maxSize)

@@ -13,7 +13,7 @@ export interface Pending {
   readonly receivers: Socket[]
   readonly deliver: ((receivers: Socket[], entry: Entry) => void) | undefined
   readonly followers: (() => void)[]
-  /** The memory that its receivers and followers hold. */
+  /** The estimated memory held by `receivers` and by the writes queued in `followers`. */
   size: number
   hasFailed: boolean
 }
@@ -78,7 +78,10 @@ export class ProgramOrder {
     this.abandonUpTo(0)
   }
 
-  /** Releases the followers of these commands, and of any failed ones that come next. */
+  /**
+   * Stops waiting for the commands up to `seq`, and for any failed ones directly after them. Runs the writes that were
+   * queued behind them.
+   */
   abandonUpTo(seq: number = this.#lastSeq): void {
     for (let next; (next = this.#pending.get(this.#doneSeq + 1)) && (next.seq <= seq || next.hasFailed);) {
       for (const follower of next.followers) follower()

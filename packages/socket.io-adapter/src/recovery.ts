@@ -17,12 +17,18 @@ import { SessionReader, topicOfSession, type Found } from './saved-sessions.js'
  * Before handing a session over, its node waits this long for the client's last packets, which may include a logout.
  */
 const lastPacketsMs = 50
-/** Room presence needs over 5 s to drop a holder that has crashed together with its JWP server. */
+/**
+ * The minimum timeout for asking another node to hand over a session. If that node has crashed together with its JWP
+ * server, presence takes over 5 s to report it as gone.
+ */
 const leastHandoverMs = 10_000
 
 export class Recovery {
   readonly #held = new Map<string, HeldSession>()
-  /** Recovered sessions that may have had a message which this node has yet to get. */
+  /**
+   * Recovered sessions that have been through a log merge, by socket id. Their clients may already have messages that
+   * this node has yet to receive.
+   */
   readonly #merged = new Map<string, Rooms>()
   readonly #backlog: Backlog
   readonly #logins: Logins
@@ -43,14 +49,15 @@ export class Recovery {
   observe(entry: Entry): void {
     const { message } = entry
     if (message?.kind !== 'session') return this.#backlog.add(entry)
-    // The client has reconnected to a node that considered this one dead.
+    // A newer generation of a session held here means that another node considered this one dead, and has recovered the
+    // session. Give it up.
     const held = 'sid' in message ? this.#held.get(message.sid) : undefined
     if (held === undefined || held.identity.generation >= message.generation) return
     this.#release(held)
     held.socket?.disconnect()
   }
 
-  /** Leaves out the sockets that got this entry at another node, before a merge. */
+  /** Filters out the sockets that already got this message at another node, before a merge logged it again. */
   unseenBy(sockets: Socket[], { raw }: Entry): Socket[] {
     return this.#merged.size === 0 ? sockets : sockets.filter(({ id }) => !this.#merged.get(id)?.hasSeen(raw))
   }
@@ -67,7 +74,10 @@ export class Recovery {
     this.#held.get(sid)?.change('leave', room, this.link.now)
   }
 
-  /** Stops holding a session. By default it ends, unless its client was lost in the middle of a recovery. */
+  /**
+   * Gives up a session and saves it. Without `state`, it is saved as ended, unless its recovery was still in progress:
+   * then it stays recoverable.
+   */
   release(sid: string, state?: 'disconnected'): void {
     const held = this.#held.get(sid)
     if (held !== undefined)
@@ -86,7 +96,8 @@ export class Recovery {
   merged(seen: Seen): void {
     const { link } = this
     this.#backlog.clear()
-    // This outdates the saves of the clients that are away, whose timestamps are those of the replaced log.
+    // Announce the merge, which invalidates this node's saved sessions of disconnected clients. Their timestamps refer
+    // to the replaced log.
     link.outbox.publish(this.topic, { kind: 'merged', merges: link.merges.count }).catch((error) => {
       link.report('cannot announce a merge', error)
     })
@@ -104,7 +115,8 @@ export class Recovery {
   async handOver({ sid, offset, login }: Handover): Promise<void> {
     if (this.#held.has(sid)) await sleep(lastPacketsMs)
     const held = this.#held.get(sid)
-    // A second client with the same offset must not displace the first.
+    // Require a newer offset than the last recovery used. If two clients present the same session and offset, the first
+    // keeps it.
     if (held?.identity.login === login && offset > held.offset) held.socket?.conn.close(true)
   }
 
@@ -168,7 +180,8 @@ export class Recovery {
     if (saved?.generation !== first.generation || !isCurrent(saved) || !this.#canReplay(saved, client.offset))
       return undefined
     if (saved.state === 'disconnected') return saved
-    // A holder that has crashed or is cut off may have missed a logout or be unable to save it.
+    // The session is still saved as in use. Take it over only if its node is gone, and only for the same credentials,
+    // since that node may have missed a logout or failed to save it.
     return !hasAnswered && (saved.login ?? client.login) === client.login ? saved : undefined
   }
 
@@ -236,8 +249,9 @@ export class Recovery {
   }
 
   /**
-   * This node's latest commands were too early to find the socket, and are too late for its replay.
-   * @returns false if one of them was to disconnect it
+   * Applies this node's pending commands to a recovered socket. They selected their receivers before the socket
+   * existed, and the replay lacks them because they have not yet returned from the log.
+   * @returns false if one of them disconnects the socket
    */
   #applyPending(socket: Socket, rooms: Rooms): boolean {
     const { node, now, order, writer } = this.link

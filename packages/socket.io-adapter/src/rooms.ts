@@ -14,7 +14,10 @@ import {
 const maxLeft = 64
 const maxSeen = 128
 
-/** Whether a command at the first point chose its receivers after the second point. */
+/**
+ * Whether the first point in time is after the second. Points with commands of the same node are compared by call
+ * order, and others by log timestamp.
+ */
 const isAfter = ([timestamp, sent]: Point, [then, sentThen]: Point): boolean =>
   sent && sent[0] === sentThen?.[0] ? sent[1] > sentThen[1] : timestamp > then
 
@@ -64,12 +67,13 @@ export class Rooms {
   }
 
   /**
-   * Starts again in the log that has replaced the holder's, where earlier timestamps mean nothing.
-   * @returns false if there is too much to remember
+   * Restarts the room history after a merge has replaced the log, which makes earlier timestamps meaningless.
+   * @returns false if duplicates would have to be tracked for too many publishers
    */
   merged(at: Point, seen: Seen): boolean {
     for (const [room, [, sent]] of this.joined) this.joined.set(room, [0, sent])
-    // Commands that are still on their way have chosen their receivers by the rooms of their time.
+    // Keep the rooms that the socket has left, without timestamps. Pending commands may have selected the socket while
+    // it was still in them.
     this.#left = this.#left.map(([room, , , afterSent, upToSent]) => [room, 0, 0, afterSent, upToSent])
     this.#since = [at[0], this.#since[1]]
     if (seen.size > maxSeen) return false
@@ -114,7 +118,10 @@ export class Rooms {
   }
 }
 
-/** Adds the messages to entries from the history. @returns false if one has begun before the first entry */
+/**
+ * Decodes entries read from the history, and sets their `message`.
+ * @returns false if a multi-part message began before the first entry
+ */
 export function decodeAll(entries: readonly Entry[]): boolean {
   const decoder = new Decoder()
   for (const entry of entries) {

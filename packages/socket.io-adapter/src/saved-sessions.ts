@@ -1,4 +1,7 @@
-/** Sessions as ordinary messages, so that retention removes them. Topics cost the broker memory, so sessions share 256. */
+/**
+ * Sessions are saved as ordinary JWP messages, so that retention removes them. Each topic costs the broker memory, so
+ * sessions are hashed onto 256 topics.
+ */
 import { Decoder } from './codec.js'
 import type { Link } from './link.js'
 import type { Message, SavedSession, SessionUpdate } from './messages.js'
@@ -24,8 +27,8 @@ export class SessionReader {
   }
 
   /**
-   * Reads the session's newest generation: its last save, or else its first claim. Undefined if that cannot be
-   * determined.
+   * Reads the session's state since its latest recovery: the last save or, if there is none yet, the claim of the node
+   * that was first to start that recovery. Undefined if the state cannot be determined.
    */
   async read(): Promise<Found | undefined> {
     const { connection, settings } = this.link

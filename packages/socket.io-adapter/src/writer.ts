@@ -50,7 +50,7 @@ export class Writer {
     this.#bySocket.delete(socket)
   }
 
-  /** What the program sends to this socket from now on waits for that command. */
+  /** Makes later writes to this socket wait until the command `seq` has returned from the log. */
   await(socket: Socket, seq: number): void {
     const state = this.#bySocket.get(socket)
     if (state !== undefined && seq > state.awaitedSeq) state.awaitedSeq = seq

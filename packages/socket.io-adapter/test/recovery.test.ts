@@ -241,7 +241,7 @@ test('the clients of a server that shuts down recover at another', async (t) => 
   t.deepEqual(cluster.errors, [])
 })
 
-test('a connected session is not given to another login, even if the logout has yet to arrive', async (t) => {
+test('a client with other credentials cannot recover a session whose socket is still connected', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const ann = await cluster.client(a, { user: 'ann' })
@@ -311,7 +311,7 @@ for (const joins of [false, true])
   test(`a server's last emit before shutdown does not make a client miss another server's ${joins ? 'room change' : 'event'}`, async (t) => {
     const cluster = new Cluster(t, recovery)
     const a = await cluster.node()
-    // On one connection, the log has the order of these calls.
+    // Both servers share one JWP connection, so that their emits are logged in call order.
     const b = await cluster.node({}, a.connection)
     const client = await cluster.client(a)
     await settle(a, [client])

@@ -62,7 +62,7 @@ function isLongerThan(text: string, bytesOfUtf8: number): boolean {
   let bytes = 0
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)
-    // JSON.stringify escapes lone surrogates, so each that is left is half of four bytes.
+    // JSON.stringify escapes lone surrogates, so any surrogate here is one of a pair, which takes four bytes in UTF-8.
     const isSurrogate = unit >= 0xd800 && unit <= 0xdfff
     bytes += unit < 0x80 ? 1 : unit < 0x800 || isSurrogate ? 2 : 3
   }

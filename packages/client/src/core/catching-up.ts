@@ -23,7 +23,10 @@ interface LateSubscription extends BegunSubscription {
   readonly until: LogIndex
 }
 
-/** A margin in log entries: truncated messages are appended again after everything that the servers have queued. */
+/**
+ * Extra log entries for which a late subscription is tracked. A merge appends truncated messages again behind all the
+ * entries that the servers have queued, so they may arrive this much later.
+ */
 const queuedEntries = 65_536
 
 export class CatchingUp {

@@ -1,4 +1,7 @@
-/** The connection's consumers. Their jobs bypass the stream, and they join their groups again after each login. */
+/**
+ * The connection's consumers. Their jobs arrive separately from the ordered stream of subscription messages. The
+ * consumers rejoin their groups after each login.
+ */
 import type { PublisherId } from '@jwp/protocol'
 import { GroupMember, type GroupMemberNeeds } from './group-member.js'
 import type { ConsumerInput } from './inputs.js'

@@ -21,7 +21,8 @@ interface Reader {
   readonly handled: Handled
   readonly delivered: SeenNumbers
   /**
-   * The subscription has had to catch up by a replay, which omits truncated messages until a merge appends them again.
+   * Whether the subscription has ever caught up by a replay. A replay omits truncated messages, so when a merge appends
+   * them again, this subscription may need them although the client regards them as duplicates.
    */
   wasBehind: boolean
   /** The index of the last message that the program has handled. */
@@ -79,8 +80,8 @@ export class Cursors {
   }
 
   /**
-   * Registers filters that the program may open later.
-   * @param held positions that differ from the start of delivery
+   * Registers filters that the program may subscribe to later.
+   * @param held the server's stored positions for those filters that are not at the position where this login starts
    */
   offer(filters: readonly string[], held: ReadonlyMap<string, LogIndex> = new Map()): void {
     this.#loginPositions = new Map(held)
@@ -119,7 +120,8 @@ export class Cursors {
 
   /** @returns the position after which the subscription must replay, or undefined if it has missed nothing */
   open(subscription: number, filters: readonly string[]): Position | undefined {
-    // A gap, or a message for another filter, may precede this filter's own position.
+    // Start no earlier than the position that the server stores for the filter. The position tracked here can be lower,
+    // if it was set by a gap or by a message that was sent for another filter.
     const starts = filters.map(
       (filter) =>
         [
@@ -313,7 +315,8 @@ export class Cursors {
   }
 
   #catchUp(reader: Reader, starts: Map<string, LogIndex>): Position | undefined {
-    // An earlier process may have read further than this one, which does not know the epochs beyond its own position.
+    // A filter's start may be beyond this client's position, if an earlier process read further. A replay request needs
+    // the epoch of its start, which is unknown there, so start at the client's position at the latest.
     const lowest = Math.min(this.#seen.end, ...starts.values())
     const index = lowest >= this.#gap.from - 1 ? Math.max(lowest, this.#gap.to) : lowest
     reader.starts = starts

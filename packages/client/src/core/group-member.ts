@@ -119,7 +119,8 @@ export class GroupMember {
 
   refused(info: string, code: RefusalCode | undefined): void {
     const { outbox, time } = this.needs
-    // A capacity update sent before the refusal arrived has rejoined the group under this id, so leave again.
+    // The server treats a capacity update that crosses its refusal as a new request to join the group. If an update was
+    // sent, leave explicitly.
     if (this.#membership?.wasResized === true) outbox.send({ command: 'UNCONSUME', id: this.#membership.id })
     this.left()
     if (this.#isStopping) return

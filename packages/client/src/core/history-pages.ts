@@ -1,6 +1,6 @@
 /**
- * Requests for pages of history and for retained messages. They bypass the stream, and are repeated at the next server
- * after a failover.
+ * Requests for pages of history and for retained messages. The responses are separate from the ordered stream of
+ * subscription messages. After a failover, unanswered requests are sent to the next server.
  */
 import type { ClientCommand, PublisherId, RefusalCode } from '@jwp/protocol'
 import type { Broadcast, HistoryOutcome } from './effects.js'

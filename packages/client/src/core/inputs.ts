@@ -146,7 +146,10 @@ export type ClientInput =
   | {
       readonly type: 'reading'
       readonly paused: boolean
-      /** Messages that must be read to reach a reply or an acknowledgement can still be buffered (default: false). */
+      /**
+       * The queue is full by count but not by bytes, so it can still buffer the messages that precede an awaited reply
+       * or acknowledgement (default: false).
+       */
       readonly hasReserve?: boolean
     }
   /** Whether the program awaits replies to requests, in which case it might not consume messages until they arrive. */

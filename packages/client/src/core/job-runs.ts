@@ -31,8 +31,9 @@ export class JobRuns {
   /** Running handlers, keyed by the delivery that started them. */
   readonly #byStart = new Map<string, Run>()
   /**
-   * The latest results, in two generations. Settlements are committed in order, and a member holds at most its
-   * concurrency, so no older one can be lost with a connection. Twice that allows for handlers that have lost their jobs.
+   * Recent job results, which settle a job that is redelivered because its result was lost with a connection. Results
+   * are committed in order and a member holds at most `concurrency` jobs, so only that many can be lost. This map takes
+   * twice as many, to allow for handlers whose jobs were revoked, and then replaces `#olderResults`.
    */
   #results = new Map<string, Result>()
   #olderResults = new Map<string, Result>()

@@ -90,7 +90,8 @@ export class LogProgress {
     this.#seen.startAt(lineage)
     this.#handled.truncateTo(this.#seen.end)
     this.cursors.truncateTo(this.#seen.end)
-    // A resuming login gives the received position. The server still has to be told the handled one.
+    // A resuming LOGIN tells the server only what the client has received, not what the program has handled. Starting
+    // from 0 makes the client confirm the handled position too.
     this.#confirmations.begin(isUnconfirmed ? 0 : this.#confirmable)
   }
 

@@ -158,8 +158,8 @@ export class Login {
     const resumed = this.#session !== undefined
     // This process gets its own publisher id, even in a session that another process started.
     this.#session = { token: welcome.session, publisher: welcome.publisher }
-    // The session was replaced mid-stream. Only a resuming login makes the server continue from the client's log
-    // position.
+    // The client has started a new session, but already has a log position. A server continues from that position only
+    // when a login resumes a session, so log in again.
     if (!resumed && progress.hasBegun) return search.reconnect('reconnecting to resume the new session')
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
     this.#goOnline(phase, welcome, resumed)
@@ -183,7 +183,7 @@ export class Login {
     if (hasTopics) return undefined
     // A server without topics would broadcast a topic's messages to all clients.
     if (own.hasTopics || !subscribing.isEmpty) return 'topics'
-    // Such a server also lacks devices, and would give this device the backlog of the whole user.
+    // A server without topics does not support devices either, and would send this device the user's shared backlog.
     return options.device === undefined ? undefined : 'devices'
   }
 
@@ -207,7 +207,8 @@ export class Login {
     subscribing.loggedIn(welcome.durable, welcome.cursors)
     if (hasLost) subscribing.missed(welcome.missedAfter + 1, welcome.at, true)
     if (this.#beforeRestore !== undefined) {
-      // The gap covers at most the entries since the restore. The server has already reported earlier expiries.
+      // The cluster was restored from a backup. Report a gap from where its log diverges from the one that this client
+      // had read. The server itself reports any earlier messages that have expired.
       const common = Math.min(commonPrefix(this.#beforeRestore, welcome.lineage), welcome.at - 1)
       outbox.report({ event: 'gap', from: common + 1, to: welcome.at, missed: welcome.at - common })
       if (!hasLost) subscribing.missed(welcome.at, welcome.at, true)

@@ -193,10 +193,11 @@ export class Openings {
   }
 
   /**
-   * Handles the server's SUBSCRIBED.
-   * @param hasPast retained or replayed messages follow
-   * @param isComplete no message was dropped on this connection. Otherwise the next connection requests the rest
-   * @returns the subscription if it is now live, in which case its opening is removed
+   * Handles SUBSCRIBED, the server's answer to a subscription request.
+   * @param hasPast whether retained or replayed messages follow the answer
+   * @param isComplete false if a full receive queue made the client drop messages on this connection. The request then
+   * stays pending, and is sent again on the next connection
+   * @returns the subscription, if its request is finished and live delivery can begin
    */
   answered(
     subscription: unknown,

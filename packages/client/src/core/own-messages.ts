@@ -47,7 +47,7 @@ export interface NumberedMessage {
   readonly ifLast?: string | null
   readonly expirySeconds?: number
   readonly properties?: MessageProperties
-  /** The id is withdrawn, so no message is published under it. */
+  /** The message was refused, so the client sends WITHDRAW in its place, which uses up the id without publishing. */
   readonly isWithdrawn: boolean
 }
 
@@ -230,8 +230,9 @@ export class OwnMessages {
   }
 
   /**
-   * Fixes the outcome of a conditional message once the caller has been told, so that a log which loses it cannot
-   * decide differently. A success is resent without the condition, and a conflict is withdrawn.
+   * Makes the outcome of a compare-and-set final once the caller has been told. If the log loses the message, the
+   * resend must not have a different outcome. So a message that succeeded is resent without its condition, and one that
+   * conflicted is replaced by WITHDRAW.
    */
   decided(id: number, conflict: string | undefined): void {
     if (id < this.#firstId) return

@@ -77,7 +77,10 @@ export class OwnSecret {
     this.#end({ info, mayHaveHappened: isUndecided })
   }
 
-  /** Handles an unknown-command error. It must concern PASSWD, the only command that no feature flag announces. */
+  /**
+   * Handles an unknown-command error. It must concern PASSWD, the only command that the client sends without knowing
+   * from the server's feature list that it is supported.
+   */
   unsupported(info: string): void {
     this.refused(`the secret was not changed: this server does not support PASSWD (${info})`)
   }

@@ -114,8 +114,8 @@ export class Receiving {
   }
 
   /**
-   * Handles a retained room member. It may be ahead of the stream, so it must not mark earlier messages of its
-   * publisher as seen.
+   * Handles the retained message that describes a room member. It may be newer than the client's log position, so it is
+   * not recorded for deduplication: earlier messages of its publisher would be discarded when they arrive.
    */
   #pastMember(broadcast: Broadcast, bytes: number): void {
     const { readFlow, outbox, subscribing, rooms } = this.#needs

@@ -1,9 +1,10 @@
 /**
  * Tells subscriptions when a retained message that they have received is gone.
  *
- * The server announces expiries in the stream, but a replay, a gap or a purge does not name what it lacks. So each watch
- * remembers its topics that have a value, and after such an event asks the server which of them have none any more.
- * If the stream may have skipped changes, it also fetches the values that differ.
+ * The server announces expiries during live delivery, but does not list the removals hidden by a replay, a gap or a
+ * purge. So for each subscription, a watch remembers the topics that have a retained message, and after such an event
+ * asks the server which of them are now empty. If updates may have been missed too, it fetches the retained messages
+ * that have changed.
  */
 import { filterMatches } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
@@ -60,7 +61,10 @@ export class RemovalWatches {
   #isInFlight = false
   #nextId = firstId
   #retryAtMs: number | undefined
-  /** When truncated values count as lost. No merge follows the restart of a cluster without data folders. */
+  /**
+   * When to stop waiting for a merge to restore retained messages that were truncated from the log. The merge may never
+   * come, as when a cluster without data folders has restarted.
+   */
   #mergeDeadlineMs = Infinity
 
   constructor(private readonly needs: RemovalWatchesNeeds) {}
@@ -79,7 +83,7 @@ export class RemovalWatches {
     const watch = this.#watches.get(subscription)
     if (watch === undefined) return
     watch.isLive = false
-    // The subscription's backlog may omit changes.
+    // The backlog that the subscription reads when it resumes may omit updates of retained messages, so refetch those.
     this.#outdated.add(watch)
   }
 
@@ -127,7 +131,10 @@ export class RemovalWatches {
     }
   }
 
-  /** Call after each input, whose effects say what the subscriptions have received. */
+  /**
+   * Call after each input to the core. Reads the pending effects to learn which retained messages were delivered, and
+   * sends any checks that are due.
+   */
   flush(isOnline: boolean): void {
     if (this.needs.time.nowMs >= (this.#retryAtMs ?? Infinity)) this.#retryAtMs = undefined
     if (this.needs.time.nowMs >= this.#mergeDeadlineMs) this.#stopAwaitingMerge()
@@ -184,7 +191,8 @@ export class RemovalWatches {
     this.checkAll('unknown')
     if (event.event === 'online') return this.#warnIfUnsupported()
     if (event.event === 'rewound') this.#mergeDeadlineMs = this.needs.time.nowMs + mergeWithinMs
-    // A truncated message that falls into a gap does not come again.
+    // After a truncation, mark the retained messages that a merge may append again. After a gap, clear the marks: a
+    // message that was appended again within the gap will never arrive.
     for (const { values } of this.#watches.values())
       for (const value of values.values())
         value.isTruncated =

@@ -86,13 +86,15 @@ export class Renewal {
     const [info, code] = [`the login was not renewed: ${infoOf(fields)}`, refusalCodeOf(fields)]
     // A login by certificate is renewed by the next connection.
     const isExpected = code === 'forbidden' && this.#needs.options.hasTlsFunction === true
-    // The server is still asking its provider about an earlier renewal, whose answer decides.
+    // The server refused this renewal because its authentication provider has yet to answer an earlier one. That one
+    // may still succeed, so do not warn.
     const isEarly = code === 'unavailable' && this.#unanswered > 1
     if (this.#sent.length === 0 && !this.#hasWarned && !isExpected && !isEarly) {
       this.#hasWarned = true
       this.#needs.outbox.report({ event: 'warning', info })
     }
-    // `forbidden`: no provider has granted this login, so it has no permissions of its own that could be stale.
+    // `forbidden` counts as success. It means that the login did not come from an authentication provider, so there are
+    // no provider-granted permissions to refresh.
     this.#answer(code === 'forbidden' ? undefined : { info, code })
   }
 

@@ -96,7 +96,8 @@ export class RoomWatches {
     const { subscribing } = this.needs
     if (isOnline)
       for (const watch of this.#stale) {
-        // A fetch is not abandoned: its server would still count it as pending.
+        // Let a running fetch of the members finish first. If it were abandoned, the server would still count it as
+        // pending.
         if (this.#fetches.has(watch.subscription ?? 0)) continue
         this.#stale.delete(watch)
         this.#unsubscribe(watch)

@@ -83,7 +83,8 @@ export class Rooms {
 
   loggedIn(hasRooms: boolean): void {
     this.#server = hasRooms ? 'with-rooms' : 'without-rooms'
-    // A client that is closing logs out next, which removes only the members that this server knows.
+    // Send the room memberships at once. A closing client sends LOGOUT next, which removes it only from the rooms that
+    // this server knows about.
     this.flush()
   }
 
@@ -124,7 +125,8 @@ export class Rooms {
       if (wanted === membership.confirmed || failure.code === 'forbidden') this.#lost(membership, failure)
       if (membership.calls.length === 0) membership.wanted = membership.confirmed
     }
-    // After a refused change the former state is sent again, since this server may not have had it.
+    // Send another request if calls are waiting. Also resend the previous state after a refused change, since this
+    // server may never have received that state.
     if (membership.calls.length > 0 || (name === 'ROOM_FAILED' && membership.wanted !== undefined))
       this.#unsent.add(membership)
     else if (membership.wanted === undefined) this.#forget(membership)

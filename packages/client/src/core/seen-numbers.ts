@@ -1,11 +1,10 @@
 /**
- * The highest message number of each publisher, so that nothing is delivered twice. A publisher's messages arrive in
- * order, so that one number is enough.
+ * Detects duplicates by storing each publisher's highest message number. That is enough because a publisher's messages
+ * arrive in order.
  *
- * Every client session is a publisher, so over the years there are many. Only messages that may still change their
- * position can come twice, and a publisher that was silent while tens of thousands of others published has none. So
- * publishers live in two generations: when the young one is full, it replaces the old one. That costs one map write per
- * message.
+ * Every client session is a publisher, so idle ones must be forgotten. This is safe because only recent messages, whose
+ * log position may still change, can arrive twice. Publishers are kept in two maps: when the young one is full, it
+ * replaces the old one. That costs one map write per message.
  */
 import type { PublisherId } from '@jwp/protocol'
 

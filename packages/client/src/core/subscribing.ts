@@ -138,8 +138,8 @@ export class Subscribing {
   }
 
   /**
-   * The filter positions to send with LOGIN. A filter shared by two subscriptions is omitted, as the second may need
-   * earlier messages.
+   * The filters that are ahead of the client's log position, with their own positions, to send with LOGIN. A filter
+   * that two subscriptions share is omitted, since one of them may still need the earlier messages.
    */
   get cursorsAhead(): (readonly [filter: string, index: LogIndex])[] {
     return this.#needs.progress.cursors.ahead.filter(([filter]) => this.#filters.holdersOf(filter) === 1)
@@ -216,8 +216,9 @@ export class Subscribing {
   }
 
   /**
-   * @param isNew the live message is no duplicate, so every matching subscription gets it
-   * @returns the late subscriptions that need it although it is a duplicate
+   * Finds the subscriptions that need a live message which the client has seen before, because they started after its
+   * first delivery. See `CatchingUp`.
+   * @param isNew the message is not a duplicate, so every matching subscription gets it anyway
    */
   lateRecipientsOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
     this.#openings.passed(broadcast)

@@ -443,7 +443,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       const ticket = this.#sends.nextTicket
       let promise!: Parameters<OpenSends['add']>[0]
       const receipt = new Promise<Receipt>((resolve, reject) => (promise = { resolve, reject }))
-      // An invalid message must throw here, because its ticket goes to the next message.
+      // Publish outside the promise's executor, so that an invalid message throws. Otherwise the request would be
+      // tracked under an unused ticket, which the next message then gets.
       this.#publish(promise, activity, { ...properties, topic, timeoutMs }, isRawPayload(activity))
       return { ticket, receipt }
     }) as Promise<Broadcast<T>>

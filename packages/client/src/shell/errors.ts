@@ -29,7 +29,10 @@ export class BadOption extends TypeError {
   }
 }
 
-/** The cluster refused the credentials. Trying again helps only after `renew`, if `code` is temporary or absent. */
+/**
+ * The cluster refused the credentials. A retry can help only if `renew` threw this error, and `code` is temporary or
+ * absent.
+ */
 export class LoginFailed extends RefusalError {
   override readonly name = 'LoginFailed'
 }

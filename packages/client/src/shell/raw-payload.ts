@@ -13,7 +13,10 @@ const payloads = new WeakMap<object, { readonly text?: string; readonly base64?:
 
 let keepsAll = false
 
-/** From here on `payloadOf` gives the published bytes of activities too, which costs a copy of each. */
+/**
+ * Makes `payloadOf` return the original bytes of JSON messages too, not only of raw ones. This keeps a copy of each
+ * message received after the call.
+ */
 export function keepAllPayloads(): void {
   keepsAll = true
 }

@@ -97,8 +97,8 @@ export class Subscriptions {
   }
 
   /**
-   * A durable subscription with exactly these filters, whose loop or handler has ended. It holds the messages that come
-   * next, which a second subscription would skip.
+   * Returns the existing durable subscription with exactly these filters, if its loop or handler has ended. It is
+   * reused because its queue holds the next messages, which a new subscription would skip.
    */
   reopen(filters: readonly string[]): Subscription | undefined {
     for (const reader of this.#readers.values()) {

@@ -36,7 +36,10 @@ const calmMs = 3_000
 const inFlightShare = 0.1
 /** After convergence, presence settles within a heartbeat timeout and a membership sweep. */
 const presenceWithinMs = 1_500
-/** Longer than any job, lease or backoff, and shorter than the dispatcher's sweep, which would hide a stall. */
+/**
+ * A consumer group counts as stalled if no job starts within this time. It exceeds every job, lease and backoff, but is
+ * shorter than the interval of the job dispatcher's periodic sweep, which would hide a stall.
+ */
 const nextJobWithinMs = 10_000
 /** The cursors of idle MQTT sessions and groups follow the log this often. */
 const idleCursorsEveryMs = 30_000
@@ -105,19 +108,21 @@ function healAndCheck(world: World, judge: Judge): RunResult {
     const leftMs = healsFromMs + recoveryLimitMs(world) - world.elapsedMs
     if (leftMs <= 0) break
     if (!world.advanceUntil(isDone, Math.min(leftMs, foundingMs))) {
-      // By now every fragment has a root of its own, and only what that root knows counts.
+      // Look for isolated servers again. By now each fragment of the cluster has a root, and can merge only through the
+      // addresses that this root knows.
       introduced += introduce(world)
       continue
     }
     world.advance(plan.limits?.retentionMs || plan.limits?.retentionBytes ? steadyWithRetentionMs : steadyMs)
     const hasBacklog = world.alive().some(({ core }) => core.inspect().hasArchivedBacklog())
-    // An entry may be in flight just now, such as a `keep` entry for idle sessions. The end of a backlog from the
-    // history cannot be compared with the log, so it needs another round to arrive.
+    // Allow time for an entry in flight, such as a keep-alive for idle sessions. If a backlog was still being read from
+    // the archive, loop once more, since the convergence check cannot tell whether its last messages have arrived.
     isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs, 10) && !hasBacklog
   }
   const healedInMs = world.elapsedMs - healsFromMs
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)
-  // Wait until quota that was claimed for a lost entry is released.
+  // A server reserves quota for an entry before it is logged. Wait until the reservations for lost entries are
+  // released.
   if (isSteady && world.greedyClients.length > 0) world.advance(10_000)
   if (isSteady && world.leaseClients.length > 0) world.advance(leaseEndMs)
   if (isSteady && world.workers.length > 0) awaitJobs(world)
@@ -156,7 +161,8 @@ function awaitWills(world: World): void {
   const delayMs = 1_000 * Math.max(...world.mqttClients.map(({ plan }) => plan.willDelaySeconds ?? 0))
   const { willGraceMs } = world.servers[0]!.options.timing
   const homes = new Set(world.mqttClients.map(({ connections }) => connections.at(-1)?.server))
-  // The disconnect of a short-lived greedy client may never have been logged.
+  // Include the greedy clients' servers. If such a client's disconnect was never logged, the root still counts its
+  // server as having MQTT clients.
   for (const { server } of world.greedyClients) homes.add(server)
   const isOutnumbered = [...homes].filter((home) => home?.isAlive === false).length > world.alive().length
   world.advance(Math.max((isOutnumbered ? outnumberedGraces : 1) * willGraceMs, 1.5 * keepAliveMs) + delayMs)
@@ -181,8 +187,8 @@ function awaitJobs(world: World): void {
 }
 
 /**
- * A member that dies behind a partition stays until its server times it out. A further grace period must then remove no
- * member.
+ * Waits until all room memberships are correct, which takes a timeout for a member that died during a partition. Then
+ * runs for one more grace period, so that the wrongful removal of a live member would show.
  */
 function awaitRooms(world: World): void {
   const graceMs = 6_000
@@ -210,7 +216,8 @@ function watchPresence(world: World, judge: Judge): void {
   const why = whyPresenceIsWrong(world)
   if (why !== undefined) judge.accuse('presence matches the connections', why)
   if (hasOnlyCursorsAfter(world, before)) {
-    // Each idle cursor catches up once. After that, the log must not grow for a whole period.
+    // Each idle MQTT session or consumer group may log one more cursor update. Wait for those, and then require the log
+    // not to grow for a whole update interval.
     world.advance(idleCursorsEveryMs + presenceWithinMs)
     before = lastIndexes()
     world.advance(idleCursorsEveryMs + presenceWithinMs)
@@ -220,7 +227,10 @@ function watchPresence(world: World, judge: Judge): void {
     judge.accuse('the log falls silent', `it grew from ${before.join(' ')} to ${after.join(' ')}`)
 }
 
-/** The logs have grown, but only by entries of MQTT sessions and groups, or by a delayed rise of the level. */
+/**
+ * Whether the logs have grown, but only by entries for MQTT sessions, consumer groups or a delayed rise of the feature
+ * level.
+ */
 function hasOnlyCursorsAfter(world: World, lastIndexes: readonly number[]): boolean {
   const kinds = world.alive().flatMap(({ core }, k) => {
     const { lastIndex, entryAt } = core.inspect()

@@ -33,9 +33,10 @@ export const simulatedTiming: Timing = {
 }
 
 /**
- * The longest partition that still guarantees total order. An in-sync child that loses the root does not wait out the
- * grace period, although the root may only be paused: it takes over after the heartbeat timeout and two polls, which is
- * sooner here. The silence may have begun up to one heartbeat before the partition.
+ * The longest partition that still guarantees total order: the least time before a second root can take over. An
+ * in-sync child takes over after the heartbeat timeout and two polls of its peers, even if the root is only paused.
+ * With these timers, the polls end before the grace period. One heartbeat interval is subtracted, since the timeout
+ * runs from the last heartbeat before the partition.
  */
 export const longestPartitionMs =
   simulatedTiming.silenceLimitMs -

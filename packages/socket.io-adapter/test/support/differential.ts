@@ -143,7 +143,8 @@ class Run {
       )
     }
     const socket = this.#sockets.get(k)!
-    // The in-memory adapter replays by the socket's final rooms, which is correct only from its last event on.
+    // Send an event just before the disconnect, to move the client's recovery offset past all room changes. The
+    // in-memory adapter selects missed events by the socket's final rooms, which would be wrong for earlier events.
     socket.emit('say', { offset: true })
     await this.#settle()
     if (on === 'drop') client.io.engine.close()
@@ -192,7 +193,10 @@ class Run {
     return isLocal ? selected.local : selected
   }
 
-  /** Round trips over every path, until one has brought nothing new. */
+  /**
+   * Waits until nothing is in flight, by repeating round trips between all servers and to all clients until no new
+   * event is observed.
+   */
   async #settle(): Promise<void> {
     for (let before = -1; before !== this.#observations + this.#events;) {
       before = this.#observations + this.#events

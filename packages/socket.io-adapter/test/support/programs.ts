@@ -4,7 +4,7 @@ import { Random } from '@jwp/protocol'
 export interface Selection {
   readonly to: string[]
   readonly except: string[]
-  /** `socket.broadcast` of this client. */
+  /** If set, the broadcast is sent from this client's socket, as with `socket.broadcast`. */
   readonly from?: number
   readonly isLocal?: boolean
 }
@@ -18,7 +18,10 @@ export type Call =
   | { does: 'acknowledge' | 'close' }
 
 export interface Step {
-  /** The handler runs for a client's connection or event, or on its own. The last two are what a client does. */
+  /**
+   * What triggers the step's handler: a client's connection, its event, or a timer. With `drop` and `logout`, the
+   * client instead loses its transport or disconnects.
+   */
   readonly on: 'connect' | 'event' | 'timer' | 'drop' | 'logout'
   readonly server: number
   readonly client: number
@@ -77,13 +80,14 @@ export function drawProgram(seed: number, setup: Setup): Step[] {
       if (!disconnects && !(peer === 'redis' && selection.isLocal))
         choices.push({ does: 'broadcast-ask', selection })
       if (on === 'event' && !disconnects) choices.push({ does: 'acknowledge' })
-      // A volatile event may be dropped behind another one.
+      // A volatile event may be dropped if another packet precedes it, so generate one only as a timer's first call.
       if (on === 'timer' && calls.length === 0)
         choices.push(
           { does: 'broadcast-volatile', selection },
           ...here.map((each) => ({ does: 'volatile', client: each }) as const),
         )
-      // The Redis adapter applies these to its own sockets later, and in memory they skip the clients that are away.
+      // Restrict `socketsJoin` and `socketsLeave` to cases where the adapters agree. The Redis adapter applies them to
+      // local sockets asynchronously, and the in-memory adapter skips disconnected clients.
       if ((peer === 'memory' || (calls.length === 0 && on === 'timer')) && away.size === 0)
         choices.push({ does: random.pick(['all-join', 'all-leave'] as const), selection, room })
       if (disconnects && serverOf.size > 0 && (servers === 1 || (calls.length === 0 && on === 'timer')))

@@ -6,7 +6,7 @@ import { jsonOf } from './read-bytes.js'
 
 type Mark = readonly [publisher: string, n: number]
 
-/** The account id under which the log has the ban of a name: "outside" in hex. */
+/** The placeholder account id ("outside" in hex) in log entries that ban a username rather than one account. */
 const nameBanAccount = '6f757473696465'
 
 interface AccountChange {

@@ -1,6 +1,6 @@
 /**
- * F3: a name belongs to the account whose registration comes first in the final log, at whichever server it was made. A
- * user that loses the name gets an error message.
+ * Checks that a username belongs to the account whose registration comes first in the final log, at whichever server it
+ * was made. A user that loses the name must get an error message. Violations are labelled F3.
  */
 import type { RegisterBody } from '@jwp/protocol'
 import type { Observer } from '../observers.js'

@@ -104,7 +104,8 @@ export class AcknowledgedSurvive extends Checker implements Observer {
       return
     if (!this.#isOnItsRootsBranch(by)) return
     for (const witness of this.run.witnesses.inSync(by)) {
-      // The checker's copy of the log lacks the server's current turn, so fall back to inspecting the core.
+      // The checker's copy of a server's log is updated only after each event-loop turn, so also look in the server's
+      // own log.
       if (this.run.shadow.has(witness, key) || hasNow(witness, key)) continue
       this.accuse(
         'logged means replicated',

@@ -31,7 +31,10 @@ export class BacklogLosses extends Checker implements Observer {
    * For each subscriber and message reported as lost: why the loss is permitted, or undefined if no limit was exceeded.
    */
   readonly #reported = new Map<string, string | undefined>()
-  /** By host: the end of the range that it had to copy from other servers. */
+  /**
+   * By server host: the index of the newest snapshot that it received. It must copy the history up to there from other
+   * servers.
+   */
   readonly #snapshots = new Map<string, LogIndex>()
 
   serverGetsSnapshot({ host }: ServerProcess, index: LogIndex): void {
@@ -82,7 +85,8 @@ export class BacklogLosses extends Checker implements Observer {
       let excuse = this.excuse(visitor, key)
       if (retention.ageMs(key) > Math.max(backlogMs, retentionMs))
         excuse ??= 'the message was older than the backlog age'
-      // Simulated intermittent users receive topics only through durable subscriptions.
+      // `backlogBytes` applies only to durable subscriptions. The simulated users have no other subscriptions, so it
+      // applies to every message with a topic.
       if (bytes > Math.max(retentionBytes * topicShare, topic === undefined ? 0 : backlogBytes))
         excuse ??= "newer messages had filled the topic's backlog quota"
       if (storedBytes > historyBytes * pendingShare) excuse ??= 'the history was full'

@@ -39,7 +39,7 @@ interface LoginRecord {
   readonly appliedUpTo: number
   /** The messages written to the client, in order: their keys, or their texts for clients that get no positions. */
   readonly written: string[]
-  /** The written messages that a fault may have kept from being read within a second. */
+  /** The messages in `written` that a fault may have delayed, so that the client did not read them within a second. */
   readonly delayed: Set<string>
   /** The written messages that have a topic. `DurableDelivery` checks those. */
   readonly onTopics: Set<string>
@@ -207,7 +207,8 @@ export class Backlog extends Checker implements Observer {
       // A merge can move a message from before a login to after it.
       const moved = forks.find((fork) => this.#precededLogin(fork.keys.get(key), name, fork))
       if (moved !== undefined || policy === 'all') return moved?.excuse
-      // A login that a fork truncated is logged again, which hides the real absence before it from the final log.
+      // If a merge truncates a login, the login is logged again, and the final log then shows the user as connected
+      // during the preceding offline period. Excuse the messages from that period.
       const absence = reopened.find(({ after, upTo }) => index > after && index <= upTo)
       return forks.find(
         (fork) =>
@@ -322,7 +323,8 @@ export class Backlog extends Checker implements Observer {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
         return topic !== undefined && behind.some(([filter, at]) => index > at && matchesTopic(filter, topic))
       }
-      // A cluster that has had a server below feature level 3 keeps the low level until it is raised.
+      // Per-filter cursors need feature level 3. Even after its last older server has gone, a cluster lacks them until
+      // a log entry raises the level.
       const isRaised = log.entries
         .slice(0, leftAt)
         .some(({ kind, body }) => kind === 'level' && (jsonOf(body) as LevelBody).level >= 3)
@@ -356,8 +358,9 @@ export class Backlog extends Checker implements Observer {
   }
 
   /**
-   * The cursors that other clients of the device held back during this connection, before their servers knew of its
-   * end. docs/reference/guarantees.md lets those messages repeat.
+   * The filter positions that other clients of the same device reported as lagging, from the start of this connection
+   * until their servers learnt of its end. Messages after those positions may be redelivered even if this connection
+   * confirmed them (docs/reference/guarantees.md).
    */
   #heldDuring({ visit, beganAtMs }: LoginRecord, leftAt: number): Cursors {
     return this.#holds
@@ -378,8 +381,8 @@ export class Backlog extends Checker implements Observer {
 }
 
 /**
- * The filters that a connection requested after another client of its device had created them. It has not received
- * their earlier messages, so those stay pending.
+ * The durable filters that a connection requested after another client of the same device had created them. The
+ * connection has not received those filters' earlier messages, so its confirmations do not cover them.
  */
 function createdByOthers(
   log: ShadowLog,

@@ -69,8 +69,8 @@ export class ChangedAccounts extends Checker implements Observer {
   }
 
   /**
-   * A password whose entry was truncated here is newer than the log, not outdated. It is checked once it is logged
-   * again.
+   * Whether this server applied a password's log entry and then truncated it. A login with that password must not be
+   * mistaken for one with an old password, so it is checked only once the entry is logged again.
    */
   #isAheadOfLog(server: ServerProcess, verifier: string | undefined): boolean {
     const { model, verifiersBeforeCuts } = this.#modelOf(server)

@@ -1,4 +1,4 @@
-/** J8: the clock never grants a number twice and never goes back, whatever happens to it. */
+/** Checks that the clock server's timestamps never repeat or decrease, whatever faults it suffers. */
 import type { Observer } from '../observers.js'
 import { Checker } from './checker.js'
 

@@ -1,6 +1,6 @@
 /**
- * I5: the final log has every message of every live client once. Every client has received each message published since
- * its login, or was told that the message has expired.
+ * Checks that the final log has every message of every live client once. Every client must have received each message
+ * published since its login, or been told that it has expired. Violations are labelled I5.
  */
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -70,7 +70,10 @@ export class Completeness extends Checker implements Observer {
     }
   }
 
-  /** A name that was registered again in a second cluster belongs to another account, whose messages a merge discards. */
+  /**
+   * Whether a merge may discard this publisher's messages. If its username was also registered in a separately founded
+   * cluster, the name has two accounts, and the merge discards the messages of the one that loses.
+   */
   #mayBeScreenedOut(publisher: string): boolean {
     const client = this.world.clients.find((each) => each.publisher === publisher)
     return this.run.precondition.isFoundedApart && client?.options.username !== undefined

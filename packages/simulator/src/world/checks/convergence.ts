@@ -1,6 +1,7 @@
 /**
- * I4 and I5: one root, all servers below it, the same log everywhere, nothing waiting, every client up to date; the
- * root is back on the clock's time, and drained servers hold nothing.
+ * Decides whether the cluster has converged: all servers form one tree and have the same log, no entry is queued, and
+ * every client is up to date. The root must also get its timestamps from the clock server again, and drained servers
+ * must have no clients or children.
  */
 import type { LogEntry } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'

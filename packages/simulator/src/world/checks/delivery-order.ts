@@ -1,4 +1,7 @@
-/** I1 and I2: every receiver gets every publisher's messages in order, none twice, none missing, none changed. */
+/**
+ * Checks that every subscriber gets each publisher's messages in order, with none repeated, missing or changed.
+ * Violations are labelled I1/I2.
+ */
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
@@ -28,8 +31,8 @@ export class DeliveryOrder extends Checker implements Observer {
   }
 
   clientLoggedIn(client: ClientProcess): void {
-    // A named user may have had an earlier login whose reply was lost. Messages after that disconnect are not kept for
-    // it.
+    // Even at its first successful login, a named user may have a backlog from an earlier login whose reply was lost.
+    // Messages published between the two logins are not kept for it, so sequence numbers may skip.
     const mayHaveBeenAway = isVisit(client.host) || client.options.username !== undefined
     if (mayHaveBeenAway && !this.#before.has(client)) this.#before.set(client, new Map(this.#published))
   }

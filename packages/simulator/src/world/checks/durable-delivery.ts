@@ -74,8 +74,8 @@ interface Device {
   /** The device was told of lost messages up to this index. */
   missedUpTo: LogIndex
   /**
-   * The highest index that a client of the device has confirmed or logged in at. No filter's start may be postponed
-   * beyond it.
+   * The highest log index that a client of the device has confirmed or logged in at. It caps the `startsAfter` that the
+   * checker accepts from a server for a new filter.
    */
   confirmedUpTo: LogIndex
 }
@@ -112,7 +112,8 @@ export class DurableDelivery extends Checker implements Observer {
     if (command.command === 'LOGIN') {
       const promised = device.spans.filter(({ told }) => told !== undefined)
       this.#promised.set(client, command.resume === undefined ? promised : [])
-      // Without cursors, a filter that a resumed login names applies from the client's position.
+      // For a client without the `cursors` feature, the filters in a resuming LOGIN apply from the client's log
+      // position, even if they were first requested at a later one.
       if (command.resume !== undefined && command.features?.includes('cursors') !== true)
         for (const filter of command.subscribe ?? []) {
           const span = openOf(device, filter)
@@ -177,8 +178,8 @@ export class DurableDelivery extends Checker implements Observer {
 
   /**
    * Call after the cluster has converged, with the final log.
-   * @param isIntact no server has lacked any history, so a loss must also have been logged, and must spare the quiet
-   * topic
+   * @param isIntact whether every server has always had its full history. If so, a lost message is excused only if a
+   * server reported a loss to the operator, and never on the low-traffic `quietTopic`
    */
   judge(log: ShadowLog, isIntact: boolean): void {
     for (const device of this.#devices.values()) {
@@ -243,7 +244,8 @@ export class DurableDelivery extends Checker implements Observer {
   }
 
   #judgeUnrequested({ visitor, spans, got }: Device, forks: readonly Fork[]): void {
-    // A request that was made on an abandoned branch counts from the fork.
+    // If the subscription may have been requested on a log branch that was later abandoned, allow messages from where
+    // that branch diverged.
     const startOf = ({ asked, askedMs }: Span): LogIndex =>
       Math.min(asked.index, ...forks.filter(({ toMs }) => askedMs <= toMs).map(({ first }) => first - 1))
     for (const [key, { index, topic }] of got)
@@ -271,7 +273,7 @@ export class DurableDelivery extends Checker implements Observer {
       atMs,
       isListed,
     } of listings) {
-      // Only one side of a fork has a subscription that was made after the fork's first index.
+      // A subscription made after the log forked exists on only one side, so a login on the other side may not list it.
       const excuse = this.absences.mayBeForgotten(visitor, toldMs, atMs)
         ? absentTooLong
         : forks.find(

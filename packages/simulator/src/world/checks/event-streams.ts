@@ -17,7 +17,10 @@ export class EventStreams extends StreamChecker {
     }
   }
 
-  /** An event id names one term. A server on the other side of a fork may not know it, and then starts over. */
+  /**
+   * Checks that events arrive in log order. The order may restart at a reconnect across a fork: the new server may not
+   * know the term in the client's last event id, and then starts the stream over.
+   */
   #judgeOrder({ options: { name }, got, resumptions }: EventSourceClient): void {
     const forks = this.run.forks.seenBy(name)
     const restarts = resumptions
@@ -50,7 +53,8 @@ export class EventStreams extends StreamChecker {
     for (let index = this.startOf(since) + 1; index <= entries.length; index++) {
       const { topic, key } = entries[index - 1]!
       if (!isRoom(topic) || rules.verdictWithin(topic!, index, Infinity) !== 'allowed') continue
-      // A stream that resumes within its history learns of a loss without its range.
+      // A stream that reconnects during its replay is told that messages were lost, but not which. So excuse any
+      // message that had expired by the last such notice.
       const isExpired =
         lastGapMs !== undefined && this.run.retention.isBeyondLimits(key, this.elapsedAt(lastGapMs))
       if (counter.checksUnless(isExpired ? expiredWithGap : excuses.of(key, index)) && !had.has(key))

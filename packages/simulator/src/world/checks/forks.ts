@@ -24,7 +24,10 @@ export interface Fork {
   readonly first: LogIndex
   /** The end of the final log when the last server left the branch. */
   last: LogIndex
-  /** The last entry that both sides have. Commits may have stopped from when it was logged until `fromMs`. */
+  /**
+   * The key of the last entry that the branch shares with the final log. The cluster may have been unable to commit
+   * from when that entry was logged until the branch began at `fromMs`.
+   */
   readonly commonKey: string | undefined
   readonly fromMs: number
   toMs: number

@@ -27,7 +27,7 @@ export class GroupHistory {
   readonly gone: { readonly server: string; readonly index: LogIndex }[] = []
   /** The indexes at which a server logged the loss of a member. */
   readonly lostMembers: LogIndex[] = []
-  /** A server could not hand over some job, and has returned it. */
+  /** Whether a server returned any job undelivered, because it lacked the message or the ACLs denied it. */
   readonly hasObstacles: boolean = false
   /** The index of the first member's entry. */
   readonly createdAt: LogIndex = Infinity

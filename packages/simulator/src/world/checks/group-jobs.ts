@@ -23,8 +23,8 @@ const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
 const leasedAt = ({ lease = '' }: JobRun): LogIndex => Number.parseInt(lease)
 
 /**
- * Sorts a job's runs by assignment. Within an attempt, a returned run comes first, even if it reached its worker later
- * and finished there too.
+ * Sorts a job's executions in the order of their assignment. Within one attempt, an execution that was handed back to
+ * the group comes first, even if it reached its worker later and also finished there.
  */
 const byHandout = (a: JobRun, b: JobRun): number =>
   a.attempt - b.attempt || isDone(a) - isDone(b) || leasedAt(a) - leasedAt(b) || a.atMs - b.atMs
@@ -44,7 +44,10 @@ export class GroupJobs extends GroupOperation implements Observer {
   readonly #askedMs = new Map<ServerProcess, number>()
   #hasSnapshot = false
   #applied: LogIndex = 0
-  /** For a server that has died: how far the log was applied when its disk returned, with its unsent entries. */
+  /**
+   * By id of a dead server: the cluster's applied index when that server restarted. Unsent entries on its disk can
+   * reach the log only after that index.
+   */
   readonly #returnedAfter = new Map<string, LogIndex>()
 
   serverStarted({ host }: ServerProcess): void {
@@ -169,8 +172,8 @@ export class GroupJobs extends GroupOperation implements Observer {
   /** @param open the jobs that are neither done nor dead letters */
   #judgeOpen({ name }: GroupPlan, open: readonly string[], missed: number): void {
     this.judged.missed += open.length
-    // The history is large enough for every job, but the servers that have it may die before one with a snapshot has
-    // copied it.
+    // Jobs can be lost even if the history is large enough. A server that started from a snapshot must copy the older
+    // history from others, which may die first.
     const mayLackHistory = this.#hasSnapshot && this.world.servers.some(({ isAlive }) => !isAlive)
     const { coverage, forks, retention } = this.run
     const excuse =
@@ -222,8 +225,8 @@ export class GroupJobs extends GroupOperation implements Observer {
     if (loggedBy === undefined) return run.membership.lostAtMs !== undefined
     // A job may repeat if the member's server died before logging the outcome, and the member resumed elsewhere.
     const { id: home, isAlive } = run.membership.server
-    // The server with a copy of its unlogged entries may have died too, and restarted with the outcome only after the
-    // job was reassigned.
+    // A second server with a copy of the unlogged outcome may have died too. If it restarted only after the job was
+    // reassigned, the outcome reached the log too late to prevent the repeat.
     const lateReturns = [...this.#returnedAfter.values()].filter(
       (applied) => next !== undefined && applied >= leasedAt(next),
     )

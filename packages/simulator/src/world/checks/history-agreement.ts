@@ -16,8 +16,10 @@ interface Sighting {
 
 export class HistoryAgreement extends Checker {
   /**
-   * @param mayHaveExpired like an age, a byte or count limit that was lifted may have reached only some servers
-   * @param exceedsCount a server that lacks newer messages cannot count them, and may still show such a message
+   * @param mayHaveExpired whether a byte or count limit may have removed the message. If the limit was lifted later,
+   * only some servers may have enforced it
+   * @param exceedsCount whether the message is beyond its topic's count limit. A server that lacks newer messages
+   * cannot know that, and may still return it
    * @returns how many messages had to be in a page because another server had them
    */
   judge(

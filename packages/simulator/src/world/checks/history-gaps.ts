@@ -1,6 +1,7 @@
 /**
- * Checks that a history page reports a `removed` gap only if a message ahead of its cursor is gone, provided that no
- * server has lost a range. A disk still serves what it is about to evict, so the loss may show only after healing.
+ * Checks that a history page reports a `removed` gap only if a message after its cursor really is gone. This applies
+ * only while no server has lost a range of its history. A server still returns messages that it is about to evict, so
+ * reads made after the faults have ended also count as evidence of the removal.
  */
 import { filtersOverlap } from '@jwp/protocol'
 import type { Walk } from '../processes/history-reader.js'
@@ -18,7 +19,7 @@ export class HistoryGaps extends Checker {
       const views = [walk, ...later].map(({ pages }) => new Set(keysOf(pages)))
       for (const { page, low } of spansOf(walk)) {
         if (page.end.gap !== 'removed' || page.hasHole) continue
-        // A cursor that is older than the retention is a documented cause, whichever topics have expired since.
+        // A server may report a gap for any cursor older than the retention, even if no matching message has expired.
         const expiredMs = page.atMs - this.#shortestAgeMs(walk.filter)
         const next = entries.find(({ key, timestamp }) => timestamp > low && publishedMs.has(key))
         const hasCursor = !walk.isBackward && page !== walk.pages[0]

@@ -1,6 +1,9 @@
 /**
- * Pages of history hold published, readable messages, each once and in order, and no purged one. A page without a gap
- * lacks nothing that retention must keep. A flood costs a quiet topic nothing, and after healing all servers agree.
+ * Checks history reads:
+ * - A page holds only published, permitted and unpurged messages, each once and in order.
+ * - A page that reports no gap has every message that retention must keep.
+ * - A flood on other topics does not evict the newest messages of a low-traffic topic.
+ * - After the faults have ended, all servers agree.
  */
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import { secretTopic } from '../faults/history-fault.js'
@@ -31,18 +34,28 @@ export class HistoryPages extends Checker implements Observer {
   readonly #publishedMs = new Map<string, number>()
   readonly #ends = new Map<object, number>()
   #hasSnapshot = false
-  /** Any snapshot pauses its server's expiry, also one that leaves no hole in its history. */
+  /**
+   * Whether any server has received a snapshot. That pauses the expiry of its history, even if the history is complete.
+   */
   #hasPausedExpiry = false
   #hasStartedShort = false
-  /** The other checkers of history belong to this one, so the playground's bundle leaves them out with it. */
+  /**
+   * The other history checkers are created here, so that the playground's browser bundle omits them all by omitting
+   * this class.
+   */
   readonly #agreement = new HistoryAgreement(this.run)
   readonly #union = new HistoryUnion(this.run)
   readonly #removal = new HistoryRemoval(this.run)
   readonly #gaps = new HistoryGaps(this.run)
   /**
-   * Counts of checked cases: messages that pages had to contain (`due`), and those that had left the log (`archived`),
-   * were on the quiet topic, were seen at another server (`compared`) or existed only on a merge's junior side
-   * (`united`); reported gaps; and limits and purges that had to exclude something.
+   * The numbers of checked cases:
+   * - `due`: messages that a page had to contain;
+   * - `archived`: those of `due` that the log had already dropped;
+   * - `quiet`: messages of the low-traffic topic that had to survive;
+   * - `compared`: messages that a page had to contain because another server returned them;
+   * - `united`: messages that only the losing side of a partition had;
+   * - `gaps`: gaps that pages reported;
+   * - `excluded`: limits and purges that had to remove a message.
    */
   readonly judged = { due: 0, archived: 0, quiet: 0, compared: 0, united: 0, gaps: 0, excluded: 0 }
 
@@ -98,7 +111,7 @@ export class HistoryPages extends Checker implements Observer {
     const reader = this.world.historyReader
     if (reader === undefined) return
     for (const walk of reader.walks) {
-      // A merge gives messages new timestamps, so a walk across it may meet them again.
+      // A merge gives messages new timestamps, so a paged read that runs during a merge may return them twice.
       const isStable = walk.isSettled || isOneHistory(this.run)
       for (const page of walk.pages) this.#judgePage(walk, page, isStable ? log : undefined)
       if (isStable) this.#judgeWalk(walk, log)
@@ -187,7 +200,10 @@ export class HistoryPages extends Checker implements Observer {
     return since > 0 && entries.slice(index).filter((entry) => entry.topic === topic).length < messages
   }
 
-  /** The other side of a partition may have had further messages. */
+  /**
+   * Whether a policy's byte limit may have evicted this message. If the log has forked, any byte limit may have, since
+   * the other side may have held messages that the final log lacks.
+   */
   #mayExceedBytes(entries: ShadowLog['entries'], key: string, topic: string): boolean {
     const newer = isOneHistory(this.run)
       ? entries.slice(entries.findIndex((it) => it.key === key))

@@ -13,7 +13,10 @@ import { matchesTopic } from './topic-matching.js'
 
 type Entries = ShadowLog['entries']
 
-/** Of concurrent changes to one filter, the higher value of each limit wins, and a removal loses. */
+/**
+ * The retention policies in effect after these entries. If a filter's policy was changed concurrently, the higher value
+ * of each limit wins, and setting a policy wins over deleting it.
+ */
 function finalPolicies(entries: Entries): Pick<PolicyBody, 'filter' | 'limits'>[] {
   const changes = entries
     .filter(({ kind }) => kind === 'policy')
@@ -48,8 +51,9 @@ export function beyondCounts(entries: Entries, filter: string): Set<string> {
 
 export class HistoryRemoval extends Checker {
   /**
-   * @param hasSnapshot a server that has installed one pauses its expiry
-   * @returns how many limits and purges had to exclude something
+   * @param hasSnapshot whether any server has installed a snapshot. That pauses the expiry of its history, so disks are
+   * then not checked
+   * @returns how many limits and purges had to remove a message
    */
   judge(walks: readonly Walk[], { entries }: ShadowLog, hasSnapshot: boolean): number {
     this.#judgeBackups(entries)
@@ -72,7 +76,8 @@ export class HistoryRemoval extends Checker {
         this.#undoneChange(entries, filter) ?? this.run.forks.holding(entries[requested]!.key)?.excuse
       if (!coverage.checksUnless(excuse)) continue
       for (const walk of walks) {
-        // A server that lacks newer messages cannot count them.
+        // Skip pages from a server with a hole in its history: without the newer messages, it cannot tell that an older
+        // one exceeds the count limit.
         const pages = walk.pages.filter(
           ({ applied, epoch, hasHole }) => applied > k && entries[applied - 1]?.epoch === epoch && !hasHole,
         )
@@ -94,7 +99,10 @@ export class HistoryRemoval extends Checker {
     )
   }
 
-  /** A change that a merge undoes stays in force for a while, and may keep what the other side has expired. */
+  /**
+   * Returns an excuse if a merge undid a policy change that overlaps this filter. Until the merge, that policy applied
+   * on the losing side, and may have kept messages that expired on the other.
+   */
   #undoneChange(entries: Entries, filter: string): string | undefined {
     const isUndone = this.run.shadow.policyChanges.some(
       ({ kind, key, epoch, body }) =>

@@ -1,4 +1,7 @@
-/** After a partition that outlasts the log, every server has the history and the retained messages of both sides. */
+/**
+ * Checks that after a partition longer than the log's retention, every server has the history and the retained messages
+ * of both sides.
+ */
 import type { PolicyBody } from '@jwp/protocol'
 import { keptFilter } from '../plan/with-long-split.js'
 import type { ClientProcess } from '../processes/client-process.js'

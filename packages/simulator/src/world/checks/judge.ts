@@ -231,7 +231,8 @@ export class Judge {
     this.#jobs,
     this.#founders,
     this.#roomPresence,
-    // Queries run after the turn. If one finds damaged history, the repair starts with the next turn.
+    // `KeptDeadlines` must precede the queries, which run after a server's turn. A query that finds damaged history
+    // makes a repair due, which the server schedules only in its next turn.
     new KeptDeadlines(this.#run),
     this.#queries,
     this.#liveness,

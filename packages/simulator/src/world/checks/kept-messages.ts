@@ -33,7 +33,7 @@ export function limitsFrom(entries: Entries, index: number, topic: string, reten
     if (!matchesTopic(filter, topic)) continue
     if (k >= index) tighten()
     const last = lastSetBy.get(filter)
-    // A removal loses against a concurrent policy, that is, one which its server had not yet applied.
+    // Deleting a policy takes effect only if the deleting server had already applied the entry that last set it.
     const followsLast = knows.some(([publisher, n]) => publisher === last?.publisher && n >= last.n)
     if (Object.keys(limits).length > 0) {
       policies.set(filter, limits)

@@ -1,7 +1,7 @@
 /**
- * J7: a registered user can log in at every server, and no other user can. A lagging or partitioned server may answer
- * with a temporary error. It never rejects a correct password as wrong, and calls a user unregistered only while it is
- * not attached to a root that knows the user.
+ * Checks that a registered user can log in at every server, and that no other user can. A lagging or partitioned server
+ * may answer with a temporary error, but must never reject a correct password as wrong. It may call a user unregistered
+ * only while it is not attached to a root that knows the user. Violations are labelled J7.
  */
 import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'

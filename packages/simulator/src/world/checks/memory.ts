@@ -11,7 +11,10 @@ import { Checker } from './checker.js'
 
 /** The queue length at which a server applies backpressure, doubled to allow for entries in flight. */
 const maxPending = 2 * 16_384
-/** Retention runs once a second, and servers may have logged entries of their own since. */
+/**
+ * How far a log may exceed its retention age and, below, its size. Retention runs only once a second, and servers may
+ * have logged entries of their own since.
+ */
 const dropLagMs = 2_500
 const latestBytes = 4_000
 const lookEveryMs = 1_000
@@ -83,8 +86,8 @@ export class MemoryBounds extends Checker implements Observer {
     const processes =
       servers.length + programs.length + world.counters.length + world.leaseClients.length + sessions + runs
     const { limits } = world.plan
-    // With a session lifetime, idle sessions log periodic keep-alive entries. The latest is not dropped yet, and looks
-    // old at once if the clock was behind, so retention is not checked.
+    // Retention is not checked if sessions can expire, because idle sessions then keep logging keep-alive entries. The
+    // latest is always still in the log, and would look overdue if the clock was behind.
     const isJudged = limits?.sessionLifetimeMs === undefined
     // A backlog age keeps entries longer for offline users.
     const isInBacklogLonger = (limits?.backlogMs ?? 0) > 0
@@ -108,7 +111,8 @@ export class MemoryBounds extends Checker implements Observer {
   }
 
   /**
-   * Checks that a server tracks exactly the unexpired publishers of its log. Each is a server, a session or a `skip`.
+   * Checks that a server tracks exactly the unexpired publishers of its log. There can be at most one per server
+   * process, client session and `skip` entry.
    */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()

@@ -97,8 +97,9 @@ export class Missed extends Checker implements Observer {
       const log = this.run.shadow.of(server)
       const entries = log.entries.slice(gap.from - 1, gap.to)
       const count = entries.filter((entry) => entry.isActivity).length
-      // Messages behind a `skip` are counted by the server that dropped them. Messages published while a user was
-      // offline do not count as missed, nor do those that the ACLs deny at the time of reading.
+      // Check the gap's count of missed messages. It need not include those published while the user was offline, or
+      // those that the ACLs deny at the time of reading. A gap with a `skip` entry is not checked, since that entry
+      // stands for lost messages that another server counted.
       const rules = new RoomRules(log)
       const { applied, first } = server.core.status().log
       // A message must also pass the ACLs at its own index, or the oldest ones that the server knows.
@@ -156,8 +157,8 @@ export class Missed extends Checker implements Observer {
   }
 
   /**
-   * Whether a gap must count this topic for this host. False if its filters change, since the server may know other
-   * ones.
+   * Whether the client on this host certainly subscribes to the topic, so that a gap must count its messages. False if
+   * the client changes its filters during the run, since the server's view of them may lag.
    */
   #subscribesTo(host: string, topic: string | undefined): boolean {
     const { clients, topicClients, roomClients, plan } = this.world
@@ -167,7 +168,10 @@ export class Missed extends Checker implements Observer {
     return topics?.changes.length === 0 && topics.subscribe.some((filter) => matchesTopic(filter, topic))
   }
 
-  /** Whether the host may have a backlog. `?` is a client that disconnected while the server was holding it. */
+  /**
+   * Whether the client on this host may have a backlog. The host is `?` if the connection has already closed, so that
+   * the client cannot be identified.
+   */
   #mayHaveBeenAway(host: string): boolean {
     return host === '?' || this.#named.has(host)
   }

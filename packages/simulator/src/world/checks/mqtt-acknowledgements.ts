@@ -1,7 +1,9 @@
 /**
- * A message that is never acknowledged, retained or not, comes again on its session's last connection, and one that is
- * acknowledged does not. A shared subscription loses nothing, and repeats nothing that a worker acknowledges, even
- * after UNSUBSCRIBE. Every PINGRESP answers a PINGREQ.
+ * Checks MQTT acknowledgements:
+ * - A message that is never acknowledged, retained or not, is redelivered on the session's last connection.
+ * - An acknowledged message is not redelivered.
+ * - A shared subscription loses no message, and repeats none that was acknowledged, even after UNSUBSCRIBE.
+ * - Every PINGRESP answers a PINGREQ.
  */
 import type { GoneBody } from '@jwp/protocol'
 import { isDisturbed } from '../faults/disturbances.js'
@@ -75,7 +77,8 @@ export class MqttAcknowledgements extends MqttExcuses {
   }
 
   /**
-   * An acknowledgement is logged when its connection closes gracefully, and otherwise within a period without faults.
+   * Why the client's acknowledgement of this message may not have reached the log. Undefined if it must have, because
+   * the connection closed gracefully or lasted long enough without faults.
    */
   #whyUnlogged({ connections, plan }: MqttClient, { connection, atMs }: Received): string | undefined {
     const { faults } = this.world.plan
@@ -118,7 +121,8 @@ export class MqttAcknowledgements extends MqttExcuses {
       const isInterrupted =
         hasEndedBy(first.worker, first.connection, first.atMs + settledWithinMs) ||
         (qos === 1 && hasEndedBy(sender, connection, completedAtMs))
-      // A paused server may hand out its copy after the reassigned one.
+      // Look for a cut-off server behind every copy, not only the first. A paused server may deliver the original after
+      // the message was reassigned and delivered elsewhere.
       const cutOff = copies
         .map(({ worker, connection, atMs }) =>
           this.#whyCutOff(worker.connections[connection]!.server.id, atMs),

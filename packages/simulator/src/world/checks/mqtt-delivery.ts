@@ -1,11 +1,11 @@
 /**
- * MQTT sessions survive their server. Outside a permitted fork, a subscriber gets every acknowledged message
- * that was published after its SUBACK, in its sender's order, and only once at QoS 2. A repeat or a loss on the way in
- * shows at the subscribers too, so this covers both directions. QoS 1 loses nothing across a partition either, as long
- * as no server dies and both sides know the session.
+ * Checks that MQTT sessions survive the loss of their server. Unless faults have forked the log, a subscriber gets
+ * every acknowledged message published after its SUBACK, in its sender's order, and only once at QoS 2. This also
+ * detects losses and duplicates between publisher and server. QoS 1 loses nothing even across a partition, as long as
+ * no server dies and both sides know the session.
  *
- * Only its own messages above QoS 0 can overflow a session's quota. Then it gets Session Present = 0, and every server
- * reports the loss to the operator.
+ * A session's quota may overflow only from QoS 1 and 2 messages queued for that session. The client then gets Session
+ * Present = 0, and every server reports the loss to the operator.
  */
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Published } from '../processes/mqtt/outbound.js'
@@ -171,7 +171,8 @@ export class MqttDelivery extends MqttExcuses {
     let last = -1
     for (const { text, qos, atMs } of client.inbound.arrived) {
       const place = places.get(text)
-      // A subscriber may miss the first copy of a message that is older than its subscription, or sent at QoS 0.
+      // Skip messages delivered at QoS 0 or published before the subscription. The subscriber may have missed the
+      // original, so this may be a resend that arrives out of order.
       if (place === undefined || qos === 0 || published[place]!.atMs <= (client.subscribedAtMs ?? Infinity))
         continue
       // The first copy may also be missed if it precedes a new session's subscription, which then gets the sender's

@@ -36,7 +36,10 @@ export abstract class MqttExcuses extends Checker {
     )
   }
 
-  /** Only one side of a fork has a session that began during it. */
+  /**
+   * Why the client may have lost its session, if there is a valid reason: its quota overflowed, or the log forked. A
+   * session that begins during a fork exists on only one side.
+   */
   protected whySessionMayEnd(client: MqttClient, lost: LostSession): string | undefined {
     if (this.#mayOverflow(client, lost)) return overflowed
     const beganMs = client.lostSessions.findLast(({ atMs }) => atMs < lost.atMs)?.atMs
@@ -56,7 +59,10 @@ export abstract class MqttExcuses extends Checker {
     )
   }
 
-  /** The quota counts, per topic, the messages above QoS 0 that waited for this very session. */
+  /**
+   * Whether the lost session may have exceeded its backlog quota, which applies per topic to the QoS 1 and 2 messages
+   * queued for it.
+   */
   #mayOverflow(client: MqttClient, lost: LostSession): boolean {
     const { backlogBytes, retentionBytes } = this.world.servers[0]!.options.limits
     const lastMs = client.inbound.arrived.findLast(({ atMs }) => atMs < lost.atMs)?.atMs ?? 0

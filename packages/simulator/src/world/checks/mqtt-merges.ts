@@ -1,6 +1,7 @@
 /**
- * What MQTT clients keep through a merge. A topic retains the last value of its publisher, whichever side logs it last.
- * A client that stays at its server is disconnected only if its will was published, and gets nothing twice at QoS 2.
+ * Checks MQTT guarantees across the merge after a partition. A topic retains the value that its publisher sent last,
+ * regardless of the order in the merged log. A client that stays at its server is disconnected only if its will was
+ * published, and gets no duplicates at QoS 2.
  */
 import { partitionsOf } from '../faults/partitions.js'
 import { isReserveUsed } from '../processes/mqtt/greedy-client.js'

@@ -1,9 +1,13 @@
 /**
  * Checks that a will is published once if its connection ends without DISCONNECT, and before anything that the client
- * publishes afterwards. It must not be published while the connection lives. The exception is a partition longer than
- * three grace periods, and then only on the side that loses the merge, never among several servers from which a single
- * one was cut off. A CONNECT that was sent and abandoned while its server was paused must not reach the log, where it
- * would cause a takeover.
+ * publishes afterwards.
+ *
+ * A subscriber may get the will of a live connection only after a partition longer than three grace periods, and only
+ * if one of the two clients was on the side that loses the merge. If a single server was cut off from several others,
+ * one of the two must have been at that server.
+ *
+ * A CONNECT that was sent and abandoned while its server was paused must not reach the log, where it would cause a
+ * session takeover.
  */
 import type { ServerEvent } from '@jwp/server/core'
 import { partitionOf, partitionsOf } from '../faults/partitions.js'

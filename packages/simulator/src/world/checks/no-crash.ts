@@ -46,7 +46,10 @@ export class NoCrash extends Checker implements Observer {
       this.clientComplains(client, `${key} twice in one connection, or out of order`)
   }
 
-  /** A server can lack logged messages for good only if their copies died, or are in another tree. */
+  /**
+   * A client abandons its session when the servers lack messages that were already logged. That requires all copies to
+   * be lost or partitioned away, so it is a violation while total order is guaranteed.
+   */
   clientLostSession({ options }: ClientProcess): void {
     if (this.run.precondition.promise() === 'holds')
       this.accuse('a session can be resumed', `${options.name} had to begin a new one`)

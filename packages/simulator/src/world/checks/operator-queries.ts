@@ -1,6 +1,7 @@
 /**
- * An operator's queries survive whatever happens between their steps. At rest, the servers together list exactly the
- * living MQTT clients, and one that acknowledges everything has no lag.
+ * Runs operator queries step by step, to check that they tolerate any state change between steps. Once the cluster is
+ * idle, the servers together must list exactly the live MQTT clients, with no lag for those that acknowledge
+ * everything.
  */
 import type { ClientSummary } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'

@@ -150,7 +150,8 @@ export class OrderPrecondition implements Observer {
         .filter((each) => isFar || (each.toMs - each.fromMs > longestPartitionMs && !this.#isLonePause(each)))
         .map(({ fromMs, toMs }) => suspend('partitioned too long', fromMs, toMs + electionMs)),
       ...this.#inSyncDeathsMs.map((atMs) => suspend('in-sync children died', atMs, atMs + takeoverMs)),
-      // Crashes alone have never broken the order, so they are excused only together with a partition.
+      // A crash during an election excuses a fork only near a partition. This is stricter than the guarantee, but
+      // crashes alone have never been seen to break the order.
       ...this.#crashesInElectionMs
         .filter((atMs) => partitions.some((partition) => isNear(atMs, partition)))
         .map((atMs) => suspend('crash inside an election', atMs, atMs + takeoverMs)),
@@ -178,7 +179,10 @@ export class OrderPrecondition implements Observer {
     )
   }
 
-  /** A server with a configured parent must first wait for it. */
+  /**
+   * Whether the server may found a new cluster. If it has a configured parent, it must first wait `freshAloneMs` for
+   * it.
+   */
   #mayFound(server: ServerProcess): boolean {
     const { remote, timing } = server.options
     return remote === undefined || server.nowMs - (this.#startedMs.get(server) ?? 0) >= timing.freshAloneMs

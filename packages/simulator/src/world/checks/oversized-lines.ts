@@ -35,7 +35,8 @@ export class OversizedLines extends Checker implements Observer {
     const encounters = this.#of(client)
     const key = entryKey(publisher, n)
     encounters.keys.set(index, key)
-    // A client that has a newer message from this publisher need not report this one, which a merge has logged again.
+    // Expect the client to report this message as missed, unless it already has a newer one from the same publisher. In
+    // that case, this is a duplicate that a merge has logged again.
     if (!encounters.missed.has(key) && n > client.highestSeen(publisher)) encounters.missed.set(key, 0)
     const place = `${epoch}:${index}`
     const times = (encounters.places.get(place) ?? 0) + 1

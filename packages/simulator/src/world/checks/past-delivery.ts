@@ -60,7 +60,8 @@ export class PastDelivery extends StreamChecker {
     const fork =
       this.#forkAtStart(late, reader) ??
       (from !== undefined && 'index' in from ? forks.at(from as Position) : undefined)
-    // A loss is reported at the end of a replay, which an interrupted one never reaches. `last` counts what is kept.
+    // A replay may omit expired messages if it reported the loss, or was interrupted before its end, where the report
+    // comes. A replay of the `last` N needs no report, since it counts only stored messages.
     const mayBeCut =
       reader.isPastCut || asked > 1 || late.begunMs === undefined || (from !== undefined && 'last' in from)
     return (key) => {
@@ -112,7 +113,8 @@ export class PastDelivery extends StreamChecker {
       const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
       if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
       const from = mayBeReplayed ? late.since.index : index
-      // A repeated replay ends at the client's position, and the stream delivers the rest under later ACLs.
+      // A replay that is requested again after a reconnect ends at the client's position. The remaining messages arrive
+      // live, so later ACL changes may apply to them.
       const passed = index <= late.since.index && late.asked === 1 ? 0 : reader.orderedWhenPassing(index)
       const verdict = rules.verdictWithin(topic!, from, Math.max(passed, mayBeReplayed ? replayedBefore : 0))
       wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index
@@ -141,10 +143,12 @@ export class PastDelivery extends StreamChecker {
           late.from !== undefined || due.includes(key) || unrelated.every(({ last }) => index > last),
       )
       .filter(({ key, past }) => past !== 'retained' && excuseOf(key) === undefined)
-      // A second cluster orders resent messages anew, although they precede the subscription in the final log.
+      // Ignore unexpected deliveries from an abandoned log branch. A separately founded cluster logs resent messages as
+      // new, even those that precede the subscription in the final log.
       .filter((each) => this.run.forks.at(each) === undefined || due.includes(each.key))
       .map(({ key }) => key)
-    // The subscriber is not told by which ACLs the last N messages were counted.
+    // If the ACLs changed during a replay of the last N messages, it is unknown which messages the server counted.
+    // Accept the first one delivered as the start.
     if (wasReplayedWhileRulesChanged && late.from !== undefined && 'last' in late.from)
       due = due.slice(due.includes(came[0] ?? '') ? due.indexOf(came[0]!) : dueBefore)
     // After a reconnect, the new server may lag, and then starts the subscription earlier.

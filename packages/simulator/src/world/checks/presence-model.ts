@@ -20,13 +20,16 @@ export interface ModelUser {
   onTheWayFrom?: string | undefined
   /** The log ranges in which the user was connected, oldest first. */
   readonly windows: { readonly after: number; upTo: number }[]
-  /** The offline periods that count as connected because a login entry was logged again. */
+  /**
+   * Log ranges in which the user was recorded as offline, but which `windows` includes. They arise when a server logs a
+   * login again because the log wrongly shows the connection as gone. That extends the previous connected period.
+   */
   reopened?: { readonly after: number; readonly upTo: number }[]
   /** The index up to which the user has received its backlog. */
   cursor: number
   /**
-   * The cursor before a durable subscription moved it back. The connected periods that it had passed still count as
-   * delivered.
+   * The value of `cursor` before a new durable subscription moved it back. Connected periods that ended by this index
+   * still count as delivered.
    */
   rewoundFrom?: number
   /** The index of the user's first login, or the first since it expired. No earlier message is pending for it. */
@@ -204,7 +207,8 @@ export class PresenceModel {
     const hadNoFilters = user.durable.size === 0
     const isNew = filters.some((filter) => !user.durable.has(filter))
     for (const filter of filters) if (!user.durable.has(filter)) user.durable.set(filter, place)
-    // The cursor moves back to the subscription's start if it only reflects a login that was ordered later.
+    // A new subscription can start at a lower log index than the device's login entry. If the cursor is still at that
+    // entry, move it back, so that the subscription gets the messages in between.
     const lastLogin = user.windows.at(-1)!.after
     if (
       isNew &&

@@ -19,14 +19,14 @@ export class Quotas extends Checker implements Observer {
   /** Refusals of the greedy user. */
   judged = 0
   /**
-   * Justified refusals of `anonymous` that are in flight, by server and reason. Capacity may be freed before they
-   * arrive.
+   * Quota refusals of anonymous clients that were justified when sent and have not arrived yet, by server and reason.
+   * They are assessed when sent, because capacity may be freed before they arrive.
    */
   readonly #rightful: string[] = []
 
   /**
-   * A quota may refuse a user only if that user holds more than 15 times the free capacity. A sixteenth is held in
-   * reserve.
+   * Records a CONNACK that rightly refuses a session for its quota. A sixteenth of the quota is reserved for other
+   * users, so a user may be refused only if it holds more than 15 times the free capacity.
    */
   serverSendsMqtt(server: ServerProcess, [packet]: readonly mqtt.ServerPacket[]): void {
     if (packet?.type !== 'connack' || packet.reason !== quotaExceeded) return
@@ -56,8 +56,8 @@ export class Quotas extends Checker implements Observer {
       this.judged += refused
       if (visit.user !== greedyUser && refused > refusedBeyondReserve)
         this.accuse('the heaviest user leaves a reserve', `${visit.name} of ${visit.user} is refused`)
-      // Allow twice the quota: other connections may have cleared or shortened retained messages, and a replacement
-      // needs no extra space.
+      // One connection may have more retained bytes accepted than the quota, so allow twice as many. Other connections
+      // may have freed space meanwhile, and replacing a retained message needs no extra space.
       if (
         accepted * (visit.retains.bytes + overheadBytes) > 2 * plan.limits!.retainedBytes! &&
         visit.retains.bytes > 50

@@ -55,7 +55,8 @@ export class Redirects extends Checker implements Observer {
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const name = server.peerOfClient(client)
-    // An earlier fault may still break a connection. The new login may be redirected if two loads differ by two.
+    // Even in the idle period, an earlier fault may break a connection. Allow one redirect after the new login, which
+    // can leave one server with two clients more than another.
     if (this.#isCalm && command.command === 'LOGIN_SUCCESS' && !this.#sent.delete(name)) this.#came.add(name)
     if (command.command !== 'REDIRECT') return
     if (server.isAskedToLeave) return this.#judgeLeaver(server, name, command)
@@ -67,7 +68,8 @@ export class Redirects extends Checker implements Observer {
       this.#sent.add(name)
     }
     const deadForMs = nowMs - (this.#endedMs.get(target) ?? Infinity)
-    // A drain uses an answer once all the servers that it has asked have answered or timed out.
+    // A draining server redirects only after all the peers that it asked have answered or timed out, so its target may
+    // have been dead for that whole timeout.
     const limitMs = server.core.drainProgress.isOn ? simulatedTiming.attachTimeoutMs : noticedWithinMs
     if (this.world.serverAt(target) === undefined && !(deadForMs <= limitMs))
       this.#complain(`${server.id} sends ${name} to ${target}, dead for ${Math.round(deadForMs)} ms`)
@@ -97,8 +99,9 @@ export class Redirects extends Checker implements Observer {
   }
 
   /**
-   * Whether the client resumes a session, by which the target recognises it. Other clients can lose their reserved slot
-   * to a newcomer and be redirected any number of times, and visitors follow no redirects.
+   * Whether the limit on redirects applies to this client. It does if the client resumes a session, by which the
+   * redirect's target recognises it. Without a session, another client can take the slot reserved at the target, any
+   * number of times. Login-only clients (`visitor`) follow no redirects.
    */
   #resumesSession(name: string): boolean {
     const program = this.world.plan.clients.find((client) => client.name === name)?.program

@@ -1,4 +1,7 @@
-/** Reads, conditions and watchers of a retained value agree with the log, also about its expiry. */
+/**
+ * Checks that reads, compare-and-set writes and removal notices of a retained message agree with the log, including on
+ * when it expired.
+ */
 import { unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
 import { parseCursor } from '@jwp/protocol/internal'
 import type { LeaseClient, LeaseWrite } from '../processes/lease-client.js'

@@ -58,7 +58,8 @@ function isForbidden(topic: string, changes: readonly Change[]): boolean {
     (change) =>
       change.verdict === 'deny' &&
       (change.who === 'everyone' || change.who === 'anonymous') &&
-      // The readers have neither a name nor a client id, so a placeholder denies every value.
+      // The subscribers have no username or client id, so a `{user}` or `{client}` in a deny rule matches any topic
+      // level.
       (change.filter.replace(/^\{\w+\}/, 'room') === topic || change.filter === 'room/+') &&
       !changes.some(
         ({ rule, knows }) =>

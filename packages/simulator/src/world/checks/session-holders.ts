@@ -18,7 +18,10 @@ export class SessionHolders extends Checker implements Observer {
     this.#acknowledged.set(client, Math.max(n, this.#acknowledged.get(client) ?? 0))
   }
 
-  /** All simulated clients send a holder id, so no message may be replaced. */
+  /**
+   * Two clients that share a session can overwrite each other's messages only if their logins have no `holder` id. All
+   * simulated clients send one, so this is a violation.
+   */
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'messages-replaced')
       this.accuse('no message is replaced', `${server.id} lost ${event.count}`)
@@ -50,7 +53,7 @@ export class SessionHolders extends Checker implements Observer {
     for (const { key, isActivity, body, topic } of entries) {
       // What an MQTT client resends is logged again. `MqttDelivery` judges who gets it.
       if (!isActivity || hasMeta(body, 0)) continue
-      // A dead letter repeats its job.
+      // A dead letter has the same text as the job that failed, and is not a duplicate.
       if (topic?.startsWith('$dead/') === true) continue
       const text = textOf(body)
       // Empty messages, which clear a retained value, cannot be told apart.

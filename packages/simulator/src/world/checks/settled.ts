@@ -55,7 +55,10 @@ export class Settled extends Checker implements Observer {
     }
   }
 
-  /** A server that founds a cluster, or returns from an outage long before the others, lacks settled entries. */
+  /**
+   * Why a fork may have moved entries that all live servers had applied. A server can become root without those entries
+   * if it founds a new cluster, or restarts after a power failure long before the others.
+   */
   #excuse(fork: Fork | undefined): string | undefined {
     if (fork === undefined || fork.first === 1) return fork?.excuse
     const cameBackApart = this.world.plan.faults.some(
@@ -79,7 +82,10 @@ export class Settled extends Checker implements Observer {
     return this.world.alive().some((server) => server.core.inspect().role === 'orphan')
   }
 
-  /** Any server may become the root now, and what it has not received loses its position. */
+  /**
+   * Stops checking the entries that some live server has not applied. After the root and its in-sync children have
+   * died, any server may become root, and entries that it lacks lose their indexes.
+   */
   #forgetBeyondTheShortest(): void {
     const applied = this.world.alive().map((server) => server.core.inspect().applied)
     this.#entries.length = Math.min(this.#entries.length, ...applied)

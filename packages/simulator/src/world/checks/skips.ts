@@ -8,7 +8,10 @@ import { skippedKeys, type ShadowLog } from './log-shadow.js'
 export const expiredApart = 'a split of the cluster outlasted the retention'
 
 export class Skips extends Checker {
-  /** Returns the entries that the final log may lack for this reason. */
+  /**
+   * Checks the `skip` entries. Returns the keys that the final log may lack because they expired on the losing side of
+   * a fork.
+   */
   judge(log: ShadowLog): ReadonlySet<string> {
     const { coverage, forks, retention, shadow } = this.run
     const mayBeLost = (key: string): boolean => retention.hasExpired(key) && forks.holding(key) !== undefined

@@ -28,7 +28,7 @@ export class TimestampAges extends Checker implements Observer {
   readonly #lookedUpTo = new Map<ServerProcess, number>()
   /** For each timestamp, the epoch and index of the entry that has it. */
   readonly #given = new Map<Timestamp, string>()
-  /** Entries with a timestamp of a clock. */
+  /** The number of checked entries whose timestamp came from the clock server. */
   count = 0
   /** Entries whose timestamp was granted before the turn in which they were appended. */
   fromReserve = 0

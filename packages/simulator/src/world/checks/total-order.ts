@@ -1,6 +1,6 @@
 /**
- * I3: all clients see one order. Judged at the end, against the log that all servers then have. Only
- * deliveries from the abandoned branch of a permitted fork are exempt.
+ * Checks that all clients received messages in the order of the final log. Deliveries from an abandoned log branch are
+ * exempt if the run's faults permitted that fork. Violations are labelled I3.
  */
 import type { ClientCommand, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'

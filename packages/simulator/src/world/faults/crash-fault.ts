@@ -9,7 +9,10 @@ export interface CrashFault {
   readonly target: Target
 }
 
-/** An election takes about two polls: within this long after a crash the next one hurts most. */
+/**
+ * The approximate duration of an election: two rounds of polling peers. A second crash is most harmful within this
+ * time.
+ */
 const electionMs = 400
 /** No root of a simulated world has more children than that. */
 const mostHeirs = 8

@@ -1,6 +1,6 @@
 /**
- * A user that tries to fill the quotas, or one that needs very little, connects to a server. Or an operator removes the
- * first one's data.
+ * Quota faults: a greedy user connects and tries to fill the quotas, a modest user connects and needs very little, or
+ * an operator deletes the greedy user's data.
  */
 import type { Random } from '@jwp/protocol'
 import { greedyUser, modestUser, type GreedyVisit } from '../processes/mqtt/greedy-client.js'

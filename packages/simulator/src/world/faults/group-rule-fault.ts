@@ -41,7 +41,8 @@ export function strikeGroupRule(scene: FaultScene, { rule, order, forMs }: Group
   const change = groupRules[rule]
   const alive = scene.alive()
   alive[order % Math.max(1, alive.length)]?.receive({ type: 'change-access', request: 0, change })
-  // The rule may surface at any time, from a partition or from the disk of a dead server.
+  // Keep resetting the rule for the rest of the run. It can reappear when a partition heals or a server restarts with
+  // its disk.
   const reset = (): void => {
     const holders = scene.alive().filter(({ core }) =>
       core

@@ -41,7 +41,8 @@ export function measureChurn(
     world.advance(betweenMs)
   }
   let introduced = 0
-  // A server that joined through one that died at once, before it had named others, knows no living server.
+  // A new server is stranded if its only contact died before sending it other addresses. Restart such servers with a
+  // live address.
   for (let tries = 0; tries < 5 && !world.advanceUntil(() => isOneTree(world), 30_000, 500); tries++)
     introduced += introduceUnknownServers(world).length
   if (!isOneTree(world)) throw new Error(`not one tree in the end: ${JSON.stringify(treeShape(world))}`)

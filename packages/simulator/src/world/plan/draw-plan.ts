@@ -109,7 +109,8 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   const forgets = !isFar && !isAboutHistory && partitions === 'brief' && drawsSessionExpiry(seed)
   const people = drawUsers(seed, servers, families.includes('visits') ? 1 : usualShareWithUsers, harmMs - 500)
   const members = families.includes('visits') && !forgets ? drawMembers(seed, servers, harmMs) : undefined
-  // Room clients and users exclude each other, because backlogs are checked against all messages in the log.
+  // Runs with intermittently connected users get no `room/` topic clients, because the users' backlogs are checked
+  // against all messages in the log.
   const hasRooms = !forgets && people.users.length === 0 && new Random(seed ^ 0x400e).chance(0.25)
   const named = drawWindows(seed, drawNames(seed, [...clients, ...balanced]))
   const context: FaultContext = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
@@ -176,7 +177,8 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
       ...drawSnapshotRows(seed),
       ...(forgets ? { sessionLifetimeMs } : {}),
       ...people.limits,
-      // Account changes need a higher feature level. By default it rises when first needed, but not after an upgrade.
+      // Account changes need a higher feature level. A cluster raises its level on demand, unless it has had older
+      // servers, so half of the runs with upgrades configure the newest level explicitly.
       ...(members === undefined || upgraded.length === 0 || seed % 2 === 0
         ? {}
         : { level: 'newest' as const }),

@@ -31,8 +31,9 @@ export function withPublishRules(seed: number, rooms: RoomsPlan, harmMs: number)
 }
 
 /**
- * Makes some ACL changes apply to `users`, or begin with a placeholder. The subscribers are anonymous and have no
- * client id, so of these rules only a deny with a placeholder affects them.
+ * Adds ACL features of feature level 4: some rules apply to `users`, and some filters begin with `{user}` or
+ * `{client}`. The subscribers are anonymous and have no client id, so of these rules only a deny with such a
+ * placeholder affects them.
  */
 export function withLevel4Rules(seed: number, rooms: RoomsPlan): RoomsPlan {
   const random = new Random(seed ^ 0xac14)

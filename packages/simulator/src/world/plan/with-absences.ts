@@ -57,7 +57,8 @@ export function withAbsences({
 
 function drawServerAbsence(random: Random, name: string, atMs: number, forMs: number): Fault[] {
   const target = { part: 'named', name } as const
-  // Blocks the root's replies just before the absence, so that entries are logged but stay in this server's queue.
+  // Blocks traffic from the root just before the server goes away. The root still logs the server's entries, but the
+  // server does not learn that, and keeps them queued for resending.
   const deaf: Fault = {
     kind: 'partition',
     atMs: atMs - 200,

@@ -1,4 +1,7 @@
-/** The same run with a short log, a flood beside quiet topics, a durable device, and a reader of the history. */
+/**
+ * Adapts a run to test message history. It adds a short log retention, a flooded topic beside low-traffic ones, a
+ * device with durable subscriptions, and a client that pages through the history.
+ */
 import { Random } from '@jwp/protocol'
 import type { FaultContext } from '../faults/fault-scene.js'
 import { drawDips, drawHistoryFaults, drawLiftedPolicy, secretTopic } from '../faults/history-fault.js'
@@ -59,7 +62,7 @@ export function withHistory(plan: WorldPlan, context: FaultContext): WorldPlan {
       retentionBytes: random.pick([32_000, 64_000]),
       historyBytes: random.pick([60_000, 1_000_000]),
       ...(ofSpace.chance(0.3) && { backlogBytes: 4_000 }),
-      // The default minimum of free space never evicts a history as small as this one.
+      // Set the minimum of free disk space explicitly. With the default, a history this small would never be evicted.
       ...(ofSpace.chance(0.7) && { historyMinFreeBytes: 536_870_912 }),
     },
   }

@@ -45,8 +45,8 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
 }
 
 /**
- * Some runs have small limits instead of failing servers. The first client stays away while its messages leave the log,
- * among QoS 0 readings that exceed any quota.
+ * In some runs, replaces the server faults with small log and backlog limits. The first client stays offline until the
+ * log has dropped its messages. Meanwhile another client publishes enough at QoS 0 to exceed any backlog quota.
  */
 export function withSmallBacklogs(plan: WorldPlan): WorldPlan {
   const random = new Random(plan.seed ^ 0xbac106)
@@ -93,8 +93,8 @@ export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   const withholders = (): MqttClientPlan[] => {
     const [client, retainedTopics] = [draw('withholder', own), random.pick([0, 12, 70])]
     if (retainedTopics > 0) return [{ ...client, withholds: true, retainedTopics }]
-    // Add subscribers that acknowledge promptly, so that the server's shared delivery watermark passes the
-    // unacknowledged message.
+    // Add subscribers that acknowledge promptly. A server records one delivery position for many sessions, and they
+    // move it past the message that is left unacknowledged.
     const prompt = { ...client, subscriptions: [{ filter: 'data/#', qos: 1 as const }] }
     return [{ ...prompt, withholds: true }, ...['p0', 'p1'].map((name) => ({ ...prompt, name }))]
   }

@@ -50,7 +50,10 @@ export function withOccupants(plan: WorldPlan): WorldPlan {
   }
 }
 
-/** One server is away while its members go on elsewhere, and returns with what it had queued. */
+/**
+ * Pauses or crashes one server, so that its room members move to other servers. It later returns with outdated entries
+ * still queued.
+ */
 function drawAbsence(random: Random, names: readonly string[]): Fault[] {
   const target = { part: 'named', name: random.pick(names) } as const
   const [atMs, forMs] = [2_000 + random.below(1_000), random.pick([300, 2_000, 7_000])]

@@ -15,7 +15,8 @@ export function withStrict(plan: WorldPlan): WorldPlan {
     if (leftOut.has(fault.kind)) return []
     if (fault.kind === 'restart' && fault.losesDisk === true && disksToLose-- <= 0)
       return [{ ...fault, losesDisk: false }]
-    // A side that reaches the clock can take over, or drop the other.
+    // In half of the partitions, both sides still reach the clock server. Either can then take over as root, or remove
+    // the other from the in-sync set.
     const keepsClock = fault.kind === 'partition' && fault.against === undefined && random.chance(0.5)
     const others = [...plan.servers, ...plan.clients].map(({ name }) => name)
     return [keepsClock ? { ...fault, against: others.filter((name) => !fault.side.includes(name)) } : fault]
@@ -26,10 +27,11 @@ export function withStrict(plan: WorldPlan): WorldPlan {
     // Nothing commits until `minInSync` servers have started.
     startAtMs: k < minInSync ? Math.min(server.startAtMs, 900) : server.startAtMs,
   }))
-  // Extra clients would upset the backlog and history checkers, which use all logged messages, and the balance checker,
-  // which counts the plan's clients.
+  // Add compare-and-set clients only if no checker would be confused by them. The backlog and history checkers use all
+  // logged messages, and the balance checker counts only `plan.clients`.
   const mayCount = plan.users === undefined && plan.readsHistory !== true && plan.balance !== true
-  // The checkers of topic subscribers expect every message that a wildcard matches, even an expired lease.
+  // Lease clients publish messages that expire, so omit them if there are topic subscribers. Those are expected to get
+  // every message that their wildcards match.
   const hasTopicReaders = plan.clients.some(({ topics }) => topics !== undefined)
   const hasErraticClock = random.chance(0.5)
   return {

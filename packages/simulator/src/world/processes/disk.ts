@@ -23,7 +23,9 @@ export type DiskPace = readonly [number, number]
 
 /** The log cache is tiny, so that every simulation run has to read from the store. */
 const logCache = { tailBytes: 1_024, coldBytes: 8_192 }
-/** The log store lags by up to this many changes, as the tables lag behind the journal. */
+/**
+ * Changes move from the journal to the log store in batches of this size, like the checkpoints of a real data folder.
+ */
 const changesPerCheckpoint = 3
 
 export interface DiskEvents {

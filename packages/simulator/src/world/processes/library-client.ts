@@ -312,8 +312,8 @@ export class LibraryClient extends ClientProcess<Observers> {
   }
 
   /**
-   * The user had registered the name in two trees, and the registration of this login has lost. The name still belongs
-   * to the user.
+   * Whether this login's registration was discarded in a merge, because the user had registered on both sides of a
+   * partition. The user still owns the name through the other registration.
    */
   #hasLostName(code: ClientStopError['code']): boolean {
     return this.account !== undefined && code === 'name-taken'

@@ -205,7 +205,8 @@ export class RoomClient {
   }
 
   /**
-   * An acknowledged message must not be withdrawn: the empty entry could replace it on the other side of a partition.
+   * Checks a WITHDRAW, which logs an empty entry under a message's id. The client must not withdraw an acknowledged
+   * message, since after a partition the empty entry could replace it.
    */
   #withdraws(id: number): void {
     const { logged, withdrawn } = this.#numbers

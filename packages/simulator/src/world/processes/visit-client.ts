@@ -166,7 +166,7 @@ export class VisitClient extends DiallingClient<Observers> {
         this.#epoch = message.lineage.at(-1)?.[0]
         return
       case 'ONLINE':
-        // The list as it is now, wherever this client stands in the log: no earlier change will follow.
+        // ONLINE has the current list even if this client lags in the log, and no older presence change follows it.
         this.online = message.onlineMore === true ? undefined : new Set(message.online)
         return
       case 'PRESENCE':
@@ -222,7 +222,8 @@ export class VisitClient extends DiallingClient<Observers> {
   }
 
   #updatePresence({ username, online, index }: CommandOf<'PRESENCE'>): void {
-    // After a truncation, presence updates beyond the client's position may be corrected by ones with lower indexes.
+    // Presence updates must arrive in log order. Those beyond the client's position are exempt, since after a
+    // truncation they may be corrected by updates with lower indexes.
     if (index !== undefined && index < this.#presenceAt && index <= this.position)
       this.complain(`PRESENCE of ${index} after ${this.#presenceAt}`)
     this.#presenceAt = index ?? 0

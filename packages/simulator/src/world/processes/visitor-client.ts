@@ -106,7 +106,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
 
   #registered(answer: ServerCommand): void {
     if (answer.command === 'REGISTER_SUCCESS') this.#isRegistered = true
-    // No other client wants this name: this one has taken it, on a connection that broke before the answer.
+    // No other client uses this name, so if it is taken, an earlier attempt succeeded and its answer was lost.
     else if (answer.command === 'REGISTER_FAILED' && answer.code === 'name-taken') this.#isRegistered = true
   }
 

@@ -24,7 +24,7 @@ export interface Membership {
   mostHeld: number
 }
 
-/** One run of a job. A delivery under the same lease continues it. */
+/** One execution of a job by a worker. A redelivery under the same lease belongs to the same execution. */
 export interface JobRun {
   /** The id of the job's message, as `publisher:n`. */
   readonly key: string

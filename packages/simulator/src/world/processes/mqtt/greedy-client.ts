@@ -28,7 +28,7 @@ export interface GreedyVisit {
 }
 
 const staysMs = 400
-/** What the store counts for a simulated client's message beside its payload. */
+/** An upper bound on the bytes that a simulated retained message counts towards the quota, beyond its payload. */
 const maxOverheadBytes = 460
 
 export class GreedyClient {
@@ -36,7 +36,7 @@ export class GreedyClient {
   accepted = 0
   /** CONNECTs, filters and messages that a quota has refused. */
   refused = 0
-  /** The refusals that came after the other users had filled the retained store's reserve. */
+  /** Refusals that came when even the share of the retained-message quota reserved for non-greedy users was full. */
   refusedBeyondReserve = 0
   /** The server that the client has connected to. */
   server: ServerProcess | undefined
