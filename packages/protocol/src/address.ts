@@ -27,5 +27,8 @@ export function isLoopbackHost(host: string): boolean {
   return bare === 'localhost' || bare === '::1' || /^(::ffff:)?127\./.test(bare)
 }
 
-/** One of the usual names of this machine. Servers on other loopback addresses may share a port. */
+/**
+ * Whether the host is `localhost`, `127.0.0.1` or `::1`. Other loopback addresses do not count, because a different
+ * server may listen there on the same port.
+ */
 export const isLocalhost = (host: string): boolean => /^(?:localhost|127\.0\.0\.1|\[?::1\]?)$/i.test(host)

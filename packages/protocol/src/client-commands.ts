@@ -78,9 +78,11 @@ export interface MessagePlace {
 export type Activity = Readonly<Record<string, unknown>>
 
 /**
- * Where a replay starts: after a log position, at a time (Unix milliseconds), or with the last N matching activities,
- * optionally counted back from a position. Given both a time and a position, the earlier applies. A `cursor` beside a
- * time is the exact, exclusive start; older servers use the time.
+ * Where a replay starts:
+ * - After a log position.
+ * - At a `time`, in Unix milliseconds. If a position is also given, the earlier of the two applies. If a `cursor` is
+ *   given, the replay starts exactly after it, except on older servers, which use the time.
+ * - With the `last` N matching messages, optionally counted back from a position.
  */
 export type ReplayStart =
   | { readonly epoch: Epoch; readonly index: LogIndex }
@@ -130,8 +132,8 @@ export type ClientCommand =
       /** Filters to subscribe to from the start of delivery. Requires the `topics` feature. */
       readonly subscribe?: readonly string[]
       /**
-       * The durable filters in `subscribe` that earlier client processes have handled beyond the resumed position.
-       * Requires the `cursors` feature.
+       * Lists the durable filters in `subscribe` that are ahead of the position at which the session resumes, each with
+       * the index up to which an earlier client process has handled its messages. Requires the `cursors` feature.
        */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
       /** Whether the client receives messages without a topic (default: true). Requires the `topics` feature. */
@@ -310,8 +312,8 @@ export type ClientCommand =
       readonly index: LogIndex
       readonly epoch?: Epoch
       /**
-       * Durable filters whose position differs from `index`. A position beyond it needs its epoch. Requires the
-       * `cursors` feature.
+       * The durable filters that the client has handled up to a different position than `index`. A position beyond
+       * `index` must include its epoch. Requires the `cursors` feature.
        */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex, epoch?: Epoch])[]
     }
@@ -321,7 +323,7 @@ export type ClientCommand =
   | { readonly command: 'PONG'; readonly nonce?: number }
   | { readonly command: 'INVALID_MESSAGE'; readonly info?: string }
 
-/** What a server sends to a client. Refusals of releases up to cc1a9ffd have no `code`. */
+/** The commands that a server sends to a client. Releases up to cc1a9ffd send no `code` with their errors. */
 export type ServerCommand =
   | {
       readonly command: 'LOGIN_SUCCESS'
@@ -361,7 +363,10 @@ export type ServerCommand =
       readonly online?: readonly string[]
       /** The `online` list is truncated. */
       readonly onlineMore?: boolean
-      /** The ACLs deny presence: the list is empty, with `onlineMore`, until ONLINE brings one. */
+      /**
+       * The ACLs do not let this client see who is online. `online` is then empty and `onlineMore` is set. If access is
+       * granted later, an ONLINE command brings the list.
+       */
       readonly presenceDenied?: boolean
       /** Activities of this user's backlog that are no longer kept. */
       readonly missed?: number
@@ -444,7 +449,10 @@ export type ServerCommand =
       readonly reason?: 'no-room'
       /** In SUBSCRIBED: `filters` are durable. */
       readonly durable?: boolean
-      /** In SUBSCRIBED: new durable filters start after this index, the device's cursor, which is beyond `index`. */
+      /**
+       * In SUBSCRIBED: the log index up to which the device has confirmed delivery, if that is beyond `index`. The new
+       * durable filters then start after it instead.
+       */
       readonly startsAfter?: LogIndex
       /**
        * The filters that another connection of the device created earlier, each with its position. Requires the
@@ -526,13 +534,19 @@ export type ServerCommand =
       readonly lease?: string
     }
   /**
-   * The group has missed up to `total` jobs, of which `known` were reported to earlier members. Sent if CONSUME set
-   * `consumer`.
+   * Reports jobs that were removed before any member of the consumer group got them: at most `total`, of which `known`
+   * were already reported to earlier members. Sent if CONSUME set `consumer`.
    */
   | { readonly command: 'JOBS_MISSED'; readonly id: number; readonly total: number; readonly known: number }
-  /** This JOIN_ROOM or LEAVE_ROOM is committed. Earlier ones for the same topic get no answer of their own. */
+  /**
+   * Confirms that the JOIN_ROOM or LEAVE_ROOM with this id is committed. Earlier requests for the same topic that are
+   * still unanswered get no answer of their own.
+   */
   | { readonly command: 'ROOM_UPDATED'; readonly id: number }
-  /** The request was refused. After ROOM_UPDATED with the same id: the membership has ended. */
+  /**
+   * The room request with this id was refused. If ROOM_UPDATED has already confirmed that request, this instead means
+   * that the client is no longer a member of the room.
+   */
   | {
       readonly command: 'ROOM_FAILED'
       readonly id: number

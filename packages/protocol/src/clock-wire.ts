@@ -30,7 +30,8 @@ const packedFrom = 2
 export function speaksPackedClock(raw: unknown): boolean {
   if (raw instanceof Uint8Array) return true
   const { type, version } = (raw ?? {}) as Readonly<Record<string, unknown>>
-  // A request with named fields gets an answer in the same form.
+  // Only a clock's answer can switch the link to packed messages. A request that is not packed gets an answer that is
+  // not packed either.
   if (type !== 'GRANT' && type !== 'NOT_LEADER') return false
   return (versionRangeFrom(version)?.[1] ?? 0) >= packedFrom
 }

@@ -15,7 +15,10 @@ export const logAgeShape = record({ ms: finite, isExact: flag })
 /** Identifies a cluster's log by its first term. Logs that begin with different terms share no history. */
 export interface Origin {
   readonly term: Epoch
-  /** The cluster has accounts or ACLs, or has had a second term or server. */
+  /**
+   * Whether the cluster is more than a freshly started server: it has accounts or ACLs, or has had a second term or a
+   * second server.
+   */
   readonly isEstablished: boolean
   readonly age?: LogAge | undefined
 }
@@ -41,7 +44,7 @@ export const settingsShape = list(
 
 const memberStates = ['present', 'lost', 'left'] as const
 
-/** A server's last known membership. */
+/** Whether a server was last known to be in the tree, to be lost, or to have shut down. */
 export interface MemberState {
   readonly name: ServerName
   readonly state: (typeof memberStates)[number]

@@ -21,8 +21,8 @@ export interface ClusterRecord {
     readonly port: number
   }
   /**
-   * The in-sync members, each of which has every committed entry. If empty, the record was rolled back and is fenced
-   * until a promotion.
+   * The in-sync members, each of which has every committed entry. The list is emptied if the clock turns out to have
+   * reverted to an older record. No server may then become root until an operator promotes one.
    */
   readonly members: readonly MemberId[]
   /**
@@ -103,7 +103,10 @@ export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
 
 export const recordProofText = (secret: string): string => `jwp cluster record ${secret}`
 
-/** Whether the clock applies this write. It does not say why not: the record in its answer shows that. */
+/**
+ * Whether the clock accepts this compare-and-set write. No reason is given for a rejection, since the clock's answer
+ * includes the current record, which shows it.
+ */
 export function appliesTo(
   current: ClusterRecord | undefined,
   { key, ifVersion, record }: RecordWrite,

@@ -140,7 +140,8 @@ function packEither<Run extends EntryRun, Entry extends PendingEntry, Block exte
   packRuns: (runs: readonly Run[]) => readonly Uint8Array[],
   packEntries: (entries: readonly Entry[]) => Block,
 ): readonly Uint8Array[] | Block {
-  // An empty list does not tell which form the caller expects, so the result is both.
+  // The type of the items selects the result's form: bytes, or the deprecated block object. An empty list could mean
+  // either, so return a value that works as both.
   if (given.length === 0) return Object.assign(packRuns([]), packEntries([]))
   return given[0] instanceof EntryRun
     ? packRuns(given as readonly Run[])

@@ -6,8 +6,8 @@ import { maxDeviceBytes } from './limits.js'
 import { utf8Length } from './utf8-length.js'
 
 /**
- * Separates the user from the device, whose name cannot contain it. A username that contains it always gets a final
- * separator.
+ * Separates the username from the device name in a recipient string. Device names cannot contain this character, but
+ * usernames can. Such a username is followed by a separator even without a device, so that it is not split.
  */
 const separator = '\n'
 /** Characters that a terminal cannot show on one line, or that UTF-8 cannot encode. */

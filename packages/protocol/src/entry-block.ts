@@ -376,7 +376,8 @@ class UnpackedRuns {
     const open = this.#open!
     if (!this.#mayGrow || epoch !== this.#epoch) return false
     if (!open.hasOnePublisher || (publisher === open.publisher && n === open.firstN + open.count)) return true
-    // A long run of one publisher's entries stays separate, since storing a publisher per entry would take more memory.
+    // Adding another publisher's entries means storing a publisher for each entry of the run. That is done only in the
+    // log, and only while the run is short, since a long one would take more memory.
     return epoch !== undefined && open.count <= maxJoinedMixedCount
   }
 

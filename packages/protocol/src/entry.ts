@@ -117,6 +117,9 @@ export interface RegisterBody {
   readonly verifier: string
   /** The account id (`accountOf`), if the password has changed since the registration. */
   readonly account?: string | undefined
-  /** Deleted accounts that had this name before. This entry may precede their deletions in the log. */
+  /**
+   * The ids of deleted accounts that had this username before. They are listed because this registration may reach a
+   * log before their deletions do.
+   */
   readonly after?: readonly string[] | undefined
 }

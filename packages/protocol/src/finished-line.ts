@@ -25,7 +25,8 @@ export const membersAt = (line: Uint8Array): number =>
   hasMeta(line) ? line.indexOf(0x7d) + 2 + opening.length - firstMemberAt : opening.length
 
 /**
- * The most bytes that a server appends for clients with `resume`. Server and publisher names are bounded on the wire.
+ * An upper bound on the bytes that a server adds to a delivered line to give its log position, for clients with the
+ * `resume` feature. It holds because the wire format limits the length of server and publisher names.
  */
 export const maxPlaceBytes = 8_192
 

@@ -39,7 +39,10 @@ export interface DeadLetter {
   /** With `failed`: the handler's error, in up to 512 characters. */
   readonly error?: string
   readonly attempts: number
-  /** This field and the next three describe the original message, whose user the dead letter keeps. */
+  /**
+   * This field and the next three identify the original message. Its user needs no field, since the dead letter has the
+   * same user.
+   */
   readonly topic: string
   readonly publisher: string
   readonly n: number

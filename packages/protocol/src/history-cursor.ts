@@ -5,8 +5,8 @@ import { isTimestamp } from './timestamp.js'
 export interface Cursor {
   readonly timestamp: Timestamp
   /**
-   * Messages up to this timestamp were removed before the cursor was issued, so they do not make it stale. At least
-   * `timestamp`.
+   * Messages up to this timestamp had already been removed when the cursor was issued, so their absence does not make
+   * the cursor stale. Never less than `timestamp`.
    */
   readonly goneUpTo: Timestamp
 }

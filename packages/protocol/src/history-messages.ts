@@ -21,11 +21,20 @@ interface Part {
   readonly chunks: readonly Uint8Array[]
   /** The removed messages, by topic. */
   readonly removed: readonly (readonly [topic: string, Loss])[]
-  /** The newest removal among topics that are no longer tracked individually, by retention policy. */
+  /**
+   * Summarises the topics whose removed messages are no longer tracked individually: for each retention policy, the
+   * position of the newest message removed from such a topic.
+   */
   readonly forgotten: Positions
-  /** Removals by backlog filter, where that is more exact than `forgotten`. Older servers ignore it. */
+  /**
+   * For each filter of a backlog, the position of the newest matching message that was removed, where that is more
+   * exact than `forgotten`. Older servers ignore it.
+   */
   readonly tracked?: Positions | undefined
-  /** Removals by range of topic names; `unnamed` covers the rest. Older servers ignore it. */
+  /**
+   * Summarises removed messages by alphabetical ranges of topic names. `unnamed` is the newest removal that is not
+   * attributed to a range. Older servers ignore this field.
+   */
   readonly byName?:
     { readonly ranges: readonly NamedLoss[]; readonly unnamed: Positions[number][1] } | undefined
   /**
@@ -40,7 +49,10 @@ interface Part {
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
 
-/** The newest lost message, and the intervals that held all of them. Older servers ignore the intervals. */
+/**
+ * Describes a set of removed messages: the position of the newest, and log index intervals that contain all of them.
+ * Older servers ignore the intervals.
+ */
 type Loss = Positions[number][1] & { readonly intervals?: Intervals | undefined }
 
 type NamedLoss = Loss & Readonly<Record<'low' | 'high', string> & Record<'reliableIndex', number>>
@@ -49,8 +61,8 @@ type Intervals = readonly (readonly [from: LogIndex, to: LogIndex])[]
 
 export type HistoryMessage =
   /**
-   * Flooded through the tree when more history may be available to copy. `foreign` lists ranges that a merge has left
-   * outside the log's lineage.
+   * Flooded through the tree when more history may be available to copy. `foreign` lists ranges of stored messages that
+   * belong to a log which was replaced in a merge, and so are not part of the current log.
    */
   | {
       readonly type: 'HISTORY_NEWS'
@@ -71,8 +83,8 @@ export type HistoryMessage =
       readonly memory: readonly Range[]
     }
   /**
-   * Requests a range of history. Forwarded to a server that has the range's end on disk or in memory, as `disk`
-   * selects. `omit` lists topics to leave out.
+   * Requests a range of history. The request is forwarded to a server that stores the end of the range: on disk if
+   * `disk` is set, otherwise in memory. `omit` lists topics to leave out.
    */
   | {
       readonly type: 'HISTORY_FETCH'

@@ -1,9 +1,10 @@
 /**
- * Sessions and their holders (the processes that use them): their ids, and the body of `resumed` entries.
+ * Defines the ids of sessions and of their holders (the client processes that use them), and the body of `resumed`
+ * entries.
  *
- * A session is identified by a public id derived from its secret token. Each holder that names itself numbers its
- * messages separately. So two processes with the same token, perhaps on both sides of a partition, never publish
- * different messages under one number.
+ * A session is identified by a public id derived from its secret token. Each process that sends a `holder` id at login
+ * gets its own sequence of message numbers. So two processes with the same token, perhaps on both sides of a partition,
+ * never publish different messages under one number.
  */
 import { asPublisherId, type PublisherId, type SessionId, type SessionToken } from './ids.js'
 import type { Platform } from './machine.js'
@@ -16,12 +17,13 @@ export const maxHoldingsPerEntry = 1_000
 const markDigits = 8
 
 /**
- * A session, the time of its resumption and its holder's suffix. The time is hybrid Unix milliseconds, above every
- * stamp seen so far, or 0 for a new session. The server that publishes the entry has the connection.
+ * Records that a client process is using a session, at the server that publishes this entry. `mark` identifies the
+ * process. `stamp` orders the session's resumptions: it is the time in Unix milliseconds, raised above every stamp seen
+ * so far, or 0 for a new session.
  */
 export type SessionHolding = readonly [session: SessionId, stamp: number, mark: string]
 
-/** Published by the server where these sessions were resumed. */
+/** The body of a `resumed` entry, which a server publishes when clients have resumed their sessions there. */
 export interface ResumedBody {
   readonly sessions: readonly SessionHolding[]
 }

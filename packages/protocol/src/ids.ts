@@ -12,7 +12,10 @@ export type ServerName = Branded<string, 'ServerName'>
 export type ServerId = Branded<string, 'ServerId'>
 /** `number.serverId`: the term of one root. Never reused. */
 export type Epoch = Branded<string, 'Epoch'>
-/** The source of consecutively numbered entries: a client's session, or a server on behalf of plain clients. */
+/**
+ * The source of consecutively numbered entries: a client's session, or a server, which numbers the messages of clients
+ * that have no session.
+ */
 export type PublisherId = Branded<string, 'PublisherId'>
 /** The public id of a client's session, shared by all processes that resume it. */
 export type SessionId = Branded<string, 'SessionId'>

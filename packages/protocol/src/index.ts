@@ -9,7 +9,8 @@ export * from './limits.js'
 export * from './timestamp.js'
 export * from './topics.js'
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/protocol/internal`.
+// The exports below are meant for JWP's own packages, but remain public for backward compatibility. Add new internal
+// exports to `@jwp/protocol/internal`.
 export {
   accessKinds,
   type AccessKind,

@@ -100,7 +100,7 @@ export function afterPlain(bytes: Uint8Array, from: number): number {
 
 /** Decodes a range of plain ASCII bytes. */
 export function plainText(bytes: Uint8Array, from: number, to: number): string {
-  // Appending would make a string for each character.
+  // Convert in chunks, since appending one character at a time would allocate a string for each.
   let text = ''
   for (let at = from; at < to; at += 1_024) {
     const codes = codesOfLength(Math.min(1_024, to - at))

@@ -91,11 +91,14 @@ export interface TreeLevels {
   readonly log: number
   /** The newest level that all of the tree's servers support. */
   readonly speaks: number
-  /** Some of the servers that limit `speaks`. Absent if all support the newest level that the sender knows. */
+  /**
+   * The names of some servers that support no level above `speaks`. Absent if all servers support the newest level that
+   * the sender knows.
+   */
   readonly by?: readonly string[] | undefined
   /**
-   * The lowest level supported by any past or present server of the cluster. Absent if it equals `speaks`, or the log
-   * is at that level.
+   * The highest level supported by the oldest server that the cluster has ever had. Absent if it equals `speaks`, or if
+   * the log has already reached level `speaks`.
    */
   readonly oldest?: number | undefined
 }
@@ -116,7 +119,10 @@ export function levelsOf(name: string, said: TreeLevels = { log: 1, speaks: 1 })
   return said.by !== undefined || said.speaks >= newestLevel ? said : { ...said, by: [name] }
 }
 
-/** The level that all these subtrees support. It is at least the log's level, since older servers are turned away. */
+/**
+ * Combines the feature levels of several subtrees. The supported level is the lowest among them, but never below the
+ * log's level, since servers that cannot read the log are rejected.
+ */
 export function levelsTogether(log: number, parts: readonly TreeLevels[]): TreeLevels {
   const lowest = Math.min(...parts.map((part) => part.speaks))
   const speaks = Math.max(lowest, log)

@@ -52,7 +52,7 @@ export const maxSampledMembers = 48
 export const maxAnnouncedLoads = 8
 /** The longest `holder` id in a LOGIN. */
 export const maxHolderLength = 64
-/** The most servers with connected users that one subtree lists in a roll call. */
+/** The most servers in one ROLL_ANSWER, the message that lists which servers of a subtree have connected users. */
 export const maxHomes = 100_000
 /** The most addresses of servers outside the tree that a child reports to its parent. */
 export const maxReportedStrangers = 4
@@ -84,8 +84,8 @@ export const maxAccessRules = 4_096
 export const maxMarksPerRule = 64
 
 /**
- * The most servers in the version vector of one account. It is low because accounts are numerous; a higher value orders
- * more servers' changes.
+ * The most servers in the version vector of one account. The limit is low because accounts are numerous. A higher one
+ * would track the order of changes from more servers.
  */
 export const maxMarksPerAccount = 8
 /** The most connections of one user that a single kick closes. */

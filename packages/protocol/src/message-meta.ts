@@ -14,18 +14,21 @@ export interface MessageMeta {
   /** The message expires this many seconds after its timestamp. */
   readonly ttl?: number
   /**
-   * For a message with a `ttl`, the Unix second by which it was received. Its timestamp cannot serve, since a merge
-   * assigns a later one.
+   * For a message with a `ttl`, the Unix second by which the server had received it. The log timestamp is no
+   * substitute, since a message that is logged again after a partition gets a later one.
    */
   readonly received?: number
   /** For a request, how long after the message's timestamp the caller waits for a reply. */
   readonly timeoutMs?: number
-  /** Compare-and-set: the timestamp of the retained message that it replaces (0: none; -1: any), and its own topic and mark. */
+  /**
+   * For a compare-and-set publish: the timestamp that the topic's retained message must have (0: there must be none;
+   * -1: any), followed by this message's topic and retain flag.
+   */
   readonly ifLast?: readonly [timestamp: number, topic: string, retain: 'keep' | 'clear']
   /**
-   * Makes a room member's update conditional: it has no effect if the member has changed meanwhile. Holds the publisher
-   * and number of the retained message that it replaces or, if there is none, an empty name and the publishing server's
-   * applied index. Requires feature level 6.
+   * Makes a room member's update conditional: it has no effect if the member has changed meanwhile. The value is the
+   * publisher and sequence number of the retained message to replace. If there is no such message, it is an empty name
+   * and the publishing server's applied index. Requires feature level 6.
    */
   readonly replaces?: readonly [publisher: string, n: number]
   /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
@@ -44,9 +47,9 @@ export interface MessageMeta {
    */
   readonly resent?: true
   /**
-   * Identifies the connection of `session` that published the message, plus the packet id and hash of a QoS 1 message
-   * that may be resent. Used instead of `stamp`, with which older servers would treat the message as a will. Requires
-   * feature level 5.
+   * Identifies the connection of `session` that published the message. For a QoS 1 message that may be resent, it also
+   * has the packet id and a content hash. The field `stamp` cannot be used for this, because older servers treat a
+   * message with `stamp` but no `receipt` as a will. Requires feature level 5.
    */
   readonly origin?: readonly [stamp: number] | readonly [stamp: number, id: number, hash: number]
   /** Which member of the activity holds the payload; absent: it is the activity. */

@@ -18,8 +18,8 @@ import {
 } from './run-columns.js'
 
 /**
- * The most messages with the same publisher and topic that are worth joining to a mixed batch. More take less memory on
- * their own.
+ * A batch of messages with one publisher and topic is combined with other batches only if it has at most this many. A
+ * longer batch takes less memory on its own.
  */
 export const maxJoinedCount = 4
 /** A mixed run with more messages than this is not worth copying into a larger one. */

@@ -8,8 +8,8 @@ import type { Lineage } from './lineage.js'
 import { count, list, pair, record, text, flag, maybe, type Check } from './shape.js'
 
 /**
- * A log position that survives truncation: the last few terms of the lineage up to it. In a diverged log, it resolves
- * to the end of the common prefix, as far as these terms show it.
+ * A log position that stays meaningful after a truncation. It lists the last few terms up to the position, each with
+ * its last index. In a log that has diverged, it stands for the last index that these terms show both logs to share.
  */
 export type LogPosition = Lineage
 
@@ -20,7 +20,10 @@ export const maxPositionTerms = 4
 export interface LoginBody {
   /** `recipient`: a user, or one of its devices (see devices.ts). */
   readonly connections: readonly (readonly [connection: number, recipient: string])[]
-  /** The connections are announced again, because the log wrongly declared them gone. */
+  /**
+   * Set if the server logs these connections a second time, because the log recorded them as ended while they were
+   * still open.
+   */
   readonly again?: boolean | undefined
 }
 
@@ -31,8 +34,8 @@ export interface LogoutBody {
   /** The client was redirected to another server. Its user counts as online until it arrives there. */
   readonly moving?: boolean | undefined
   /**
-   * The connection's user or device, if the log knew it. With it, the position still counts if the server and its
-   * connections are declared gone before this entry is logged.
+   * The connection's user or device, if its login was in the log. This lets `at` be applied even if a `gone` entry has
+   * already removed the server's connections from the presence table.
    */
   readonly recipient?: string | undefined
   /** Why the connection has ended. Older servers neither write nor read it. */
@@ -52,8 +55,8 @@ export interface GoneBody {
    */
   readonly devices?: readonly (readonly [recipient: string, awaySince: Timestamp])[] | undefined
   /**
-   * The term of the root that published this entry. If it is logged in another term, the server's group members keep
-   * their jobs.
+   * The term of the root that published this entry. If the entry is logged in a different term, the consumer group
+   * members connected to `server` keep their jobs.
    */
   readonly term?: string | undefined
 }
@@ -82,7 +85,7 @@ export interface CursorBody {
     readonly filter: string
     /** The subscription has handled everything up to this position. */
     readonly after: LogPosition
-    /** The subscription's cursor stays here instead of following the device's. */
+    /** The subscription's position stays at `after`, instead of advancing with the device's delivery position. */
     readonly held?: boolean | undefined
   }[]
 }
@@ -109,7 +112,10 @@ export interface PresenceRow {
   readonly awaySince?: Timestamp | undefined
   /** A device's durable filters, each with the index after which it applies. The indexes never decrease. */
   readonly durable?: readonly DurableFilter[] | undefined
-  /** The durable filters that do not follow `cursor`. The backlog of each starts after its own index. */
+  /**
+   * The durable filters whose positions do not advance with the device's `cursor`. The backlog of each starts after its
+   * index in `durable`.
+   */
   readonly held?: readonly string[] | undefined
 }
 
@@ -122,7 +128,10 @@ export function isOnline({ connections, moving }: PresenceRow): boolean {
 
 /** The delivery progress that a server last reported for its connections. */
 export interface HomeRow {
-  /** Connections up to this number have received everything up to `delivered`, except those in `behind`. */
+  /**
+   * The highest connection number that the report covers. These connections have received the log up to `delivered`,
+   * except those in `behind`.
+   */
   readonly covers: number
   readonly delivered: LogIndex
   /** The connections that lag behind `delivered`, with their own positions. */
@@ -137,8 +146,8 @@ export interface PresenceTable {
 export const emptyPresence: PresenceTable = { users: [], homes: [] }
 
 /**
- * The most undelivered log ranges stored per user or device. Beyond that, the gaps between the oldest ones count as
- * backlog.
+ * The most undelivered log ranges stored per user or device. Beyond that, the oldest ranges are merged, so the messages
+ * between them also become part of the backlog.
  */
 export const maxWindows = 16
 /** Connections of one user at a time, at most; further ones are served and not listed. */

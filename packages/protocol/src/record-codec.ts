@@ -147,7 +147,8 @@ function membersOf(payload: Uint8Array, text: Text, allocate: Allocate): Uint8Ar
   const { activity } = read.line
   if (isSame(activity, payload.subarray(1, -1))) return activity
   try {
-    // `{},"a":{}` is valid only inside the wrapper.
+    // Parse the payload on its own too: text such as `{},"a":{}` is invalid JSON, yet passes when wrapped in an object
+    // as above.
     JSON.parse(text.decodeUtf8(payload))
     return activity
   } catch {

@@ -13,7 +13,9 @@ export const maxTombstones = 10_000
 /** The most publishers in the version vector of one retention policy. */
 export const maxPolicyMarks = 32
 
-/** An absent limit does not apply. A policy has at least one; none at all removes the policy. */
+/**
+ * The limits of a retention policy. An absent limit does not apply, and a change that sets no limit removes the policy.
+ */
 export interface PolicyLimits {
   readonly ageMs?: number | undefined
   readonly messages?: number | undefined

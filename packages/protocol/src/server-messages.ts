@@ -271,8 +271,8 @@ export type ServerMessage =
       readonly size: number
       readonly members: readonly Address[]
       /**
-       * Servers that a server in this subtree was configured to join and that are not seen in the tree: perhaps
-       * another tree.
+       * The configured parents of this subtree's servers that do not seem to be in the tree. They may belong to another
+       * tree, with which this one should merge.
        */
       readonly strangers?: readonly Address[]
       /** The sender is being drained: it takes no children, and would rather not be the next root. */
@@ -351,7 +351,10 @@ export type ServerMessage =
       /** A whole branch's answer to LOGIN_REQUEST: none of its servers knows these credentials. */
       readonly type: 'LOGIN_DENIED'
       readonly nonce: number
-      /** Any salts under which the branch knows the name, when the request had a different verifier or none. */
+      /**
+       * The password salts that the branch's servers store for this username. Sent if the request's password hash was
+       * missing or did not match.
+       */
       readonly salts: readonly string[]
       /** A server of the branch was too busy to be asked, so the result is inconclusive. */
       readonly busy: boolean
@@ -422,7 +425,7 @@ export type ServerMessage =
 export interface ForeignMessage {
   readonly type: 'FOREIGN'
   readonly versions: VersionRange | undefined
-  /** The secret, if the original was the first message on a link. */
+  /** The secret that the peer presented, if its message was the first on the link. */
   readonly secret?: string
 }
 
@@ -472,7 +475,10 @@ export interface ServerStatus {
   /** Messages kept beyond the log. `toCopy`: the share of a running copy that is left. `missing`: ranges that no server has. */
   readonly history?:
     | (Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> & {
-        /** Disk space in bytes. Below `floor` free, history stops growing; below `reserve`, pending work does too. */
+        /**
+         * Disk space in bytes. When `free` falls below `floor`, the history stops growing, except for messages that
+         * still await delivery. Below `reserve`, the space for those stops growing too.
+         */
         readonly disk?: Readonly<Record<'free' | 'floor' | 'reserve', number>> | undefined
       })
     | undefined

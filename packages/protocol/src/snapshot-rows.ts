@@ -12,7 +12,10 @@ import { homeRowShape, presenceRowShape, type PresenceTable } from './presence.j
 import { retainedRowShape, type RetainedRow } from './retained.js'
 import { count, list, maybe, pair, record, text, type Check } from './shape.js'
 
-/** A row of any table that begins at feature level 3. The table that it names validates the value. */
+/**
+ * The generic row format of the tables introduced at feature level 3 or later. The code of the named table validates
+ * the value.
+ */
 export type TableRecord = readonly [table: string, key: string, value: unknown]
 
 export type SnapshotRows = Readonly<{

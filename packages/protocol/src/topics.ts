@@ -66,7 +66,7 @@ function levelEnd(name: string, from: number): number {
 /** Whether `filter` matches every topic that `other` matches. */
 export function filterCovers(filter: string, other: string): boolean {
   if (isHiddenFrom(filter, other)) return false
-  // `#` equals `+/#`, since every topic has at least one level.
+  // Treat an `other` of `#` as `+/#`. Both match the same topics, since every topic has at least one level.
   const [chosen, levels] = [filter.split('/'), other === '#' ? ['+', '#'] : other.split('/')]
   for (const [k, level] of chosen.entries()) {
     if (level === '#') return true

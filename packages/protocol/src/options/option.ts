@@ -88,7 +88,7 @@ export function settingsFrom<Defined extends Options>(
   return Object.fromEntries(settings) as Settings<Defined>
 }
 
-/** The options of a section of a core: the given values, and the defaults for the rest. */
+/** Builds one section of a core's options, such as `timing`, from the given values and the defaults. */
 export function coreSection<Defined extends Options, Section extends string>(
   options: Defined,
   section: Section,

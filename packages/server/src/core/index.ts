@@ -21,8 +21,8 @@ export {
 export { ServerCore } from './server-core.js'
 export type { Inspection } from './status.js'
 
-// The exports below are meant for JWP's own packages, but stay because they were released. New names of this kind
-// belong in an `/internal` entry point.
+// The exports below are meant for JWP's own packages, but remain public for backward compatibility. Add new internal
+// exports to an `/internal` entry point.
 export type { BackupMessage } from './replication/backup/backup-messages.js'
 export { restoredState } from './replication/backup/restored-state.js'
 export { valuesIn } from './protocols/http/address-query.js'

@@ -68,8 +68,8 @@ export type ServerInput =
 
   // Clients
   /**
-   * Logs a first entry of this publisher, so that all servers know it until it expires. It is charged to the user who
-   * owns the session `beside`.
+   * Logs an empty first entry under this publisher id, so that all servers remember the id until it expires. It counts
+   * against the quota of the user who owns the session `beside`.
    */
   | { readonly type: 'record-publisher'; readonly publisher: PublisherId; readonly beside?: PublisherId }
   /** A command from a protocol adapter that decodes in the shell. */

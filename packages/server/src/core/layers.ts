@@ -17,7 +17,8 @@ import type { ServerEffect } from './effects.js'
 export type Layers = ReturnType<typeof createLayers>
 
 export function createLayers(given: ServerOptions, platform: Platform) {
-  // Omit the restored state from the options, so that it is freed when the log drops it.
+  // Keep the state loaded from disk out of the long-lived options, so that its entries can be garbage-collected once
+  // the log drops them.
   const { restored, ...disk } = given.disk ?? {}
   const limitsInForce = new LimitsInForce(given.disk === undefined ? given : { ...given, disk })
   const { options } = limitsInForce

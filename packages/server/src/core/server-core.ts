@@ -63,11 +63,13 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     } catch (error) {
       if (!(error instanceof LogUnreadable)) throw error
       this.#components.persistence.failed(error.message)
-      // The interrupted step may have advanced a cursor past entries that it did not send, so no turn may follow.
+      // Stop at once instead of gracefully. The failed step may have marked entries as sent without sending them, so
+      // continuing could skip messages.
       this.#components.leaving.stopNow({ exitCode: 1, info: `stopped: ${error.message}` })
     }
     if (input.type === 'turn-ended') this.#wakeUpMs = this.nextDeadlineMs()
-    // An overdue deadline requests an immediate tick, which must not count as a stall.
+    // Stalls are detected by how late a wake-up is. Clamp a deadline that is already in the past, so that it does not
+    // look like one.
     if (this.#wakeUpMs !== undefined) this.#wakeUpMs = Math.max(this.#wakeUpMs, nowMs)
     return outbox.take()
   }
@@ -138,8 +140,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   }
 
   /**
-   * Whether the log may still grow to include this position. At a root, that needs a later term, which has replaced the
-   * root unnoticed.
+   * Whether our log lacks this position but may still receive it. For a root, that is possible only if the position is
+   * from a later term, which means that this root has been replaced without noticing.
    */
   isBehind({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
     const { log, role } = this.#components
@@ -147,7 +149,10 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return index > 0 && log.lastOf(epoch, index) !== index
   }
 
-  /** The log lacks this position, and the tree may have it: resuming here would move a subscriber back. */
+  /**
+   * Whether this server is out of date and lacks this log position, which other servers may have. A subscriber that
+   * resumed here would be set back to an earlier position.
+   */
   isStranded(position: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
     return !this.#components.loads.isCurrent() && this.isBehind(position)
   }
@@ -219,7 +224,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'link-drained':
         return components.linkRouter.blocked(input.link, false)
       case 'calendar':
-        // The machine may have slept, so grants and answers may be older than the monotonic clock suggests.
+        // The machine may have been suspended, so reserved timestamps and other servers' answers may be older than the
+        // monotonic clock suggests.
         for (const component of [
           components.sequencer,
           components.balance,

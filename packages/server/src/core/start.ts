@@ -10,7 +10,8 @@ export function start(layers: Layers): void {
   quarantine.restore()
   layers.absentDevices.start()
   turn.begin()
-  // A former member searches for its cluster even if it was the root: the others may have continued without it.
+  // A server that restarts with a log and stored contacts searches for its cluster even if it was the root, since the
+  // others may have continued without it.
   const known = deadpool.candidates().length
   const hasCluster = options.remote === undefined && log.last > 0 && known > 0
   if (hasCluster) outbox.report({ event: 'asking-remembered', count: known, named: undefined })

@@ -47,7 +47,7 @@ export interface Inspection {
   readonly applied: LogIndex
   readonly everywhere: LogIndex
   readonly pendingCount: number
-  /** A subscriber's backlog has left the log, and is not read yet. */
+  /** Whether some subscriber has undelivered messages that have moved from the log to the archive. */
   readonly hasArchivedBacklog: () => boolean
   /** The source of new timestamps, if this is the root. */
   readonly clockMode: 'clock' | 'hybrid'
@@ -73,7 +73,7 @@ export interface Inspection {
   readonly access: () => readonly AccessRow[]
   /** The cluster's feature level: the highest seen, and as of the applied index. */
   readonly levels: () => { readonly now: number; readonly inLog: number }
-  /** Account changes are refused until an operator raises the level. */
+  /** Whether account changes are refused until an operator raises the cluster's feature level. */
   readonly isLevelTooLow: () => boolean
   /** The components with timers. */
   readonly timed: readonly Timed[]

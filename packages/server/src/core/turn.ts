@@ -24,7 +24,10 @@ export interface Timed {
 export interface TurnNeeds extends Parts {
   /** The timed components in call order, except `linkRouter`, whose heartbeats are the only work in an idle cluster. */
   readonly timed: readonly Timed[]
-  /** The subset whose deadlines traffic can bring forward. The simulator detects omissions. */
+  /**
+   * The components in `timed` whose deadlines can move earlier in a turn that only carries messages. The simulator
+   * checks that this list is complete.
+   */
   readonly timedByTraffic: readonly Timed[]
   readonly housekeeping: Housekeeping
   readonly adapter: { flush(): void; readonly hasMore: boolean }
@@ -96,12 +99,13 @@ export class Turn {
     this.needs.sessionOperations.flush()
     let isFull = turnChanges.has
     if (!isFull && retention.isDue) {
-      // Periodic checks have no deadlines of their own, and run here.
+      // Some components have periodic checks but set no timer for them. Run those whenever the retention check is due.
       for (const component of timed) component.tick?.()
       isFull = true
     }
     if (!isFull && !turnChanges.hasTraffic && !this.#wantsAnother) {
-      // An orphan's timeouts depend on the latencies that heartbeats measure.
+      // Even a turn with only heartbeats can move deadlines: they update the measured latency, on which the timeouts of
+      // a parent search depend.
       if (!this.#isAtRest) this.#housekeepingDueMs = earliestOf(this.#timedByHousekeeping)
       return
     }
@@ -117,7 +121,8 @@ export class Turn {
     }
     // Reports must describe the state at the end of the turn.
     membership.tick()
-    // At a root, the membership tick may have advanced the stable index, and there may be no further turn.
+    // At a root, the step above may have found that all servers have applied more entries. Send the acknowledgements
+    // that were waiting for that now, since no further turn may follow.
     acknowledgements.flush()
     if (isFull) housekeeping.afterTraffic()
     // Persists the changes from the steps above in this turn rather than the next.
@@ -138,7 +143,7 @@ export class Turn {
     const { fanOut, acknowledgements, backpressure, tracing } = this.needs
     // Coalesces local publishes into runs, for sequencing at a root and for forwarding elsewhere.
     uplink.takePublished()
-    // A root sequences all input before any output leaves, so one clock request covers it all.
+    // A root sequences all of this turn's entries together, so that one request to the clock covers their timestamps.
     sequencer.order()
     // Start the disk write before sending the receipts HELD and ACK, which wait for it.
     persistence.collect()
@@ -166,11 +171,11 @@ export class Turn {
   #hasMoreTraffic(): boolean {
     const { queue, downlink, fanOut, sequencer, commit } = this.needs
     return (
-      // Applying an entry or closing a client may have published too late for this turn.
+      // Applying an entry or closing a client may have published new entries after this turn's were sent on.
       queue.hasPublished ||
       this.needs.sessionOperations.hasPending ||
       this.needs.groupOperations.hasPending ||
-      // An adapter has started or resumed a stream.
+      // A protocol adapter has started or resumed delivery to a client.
       this.needs.adapter.hasMore ||
       downlink.hasMore ||
       fanOut.hasMore ||

@@ -62,7 +62,7 @@ export class BufferWatch {
       const input = Math.min(maxInputBytes, readBytes - (this.#handled.get(connection) ?? 0))
       const bytes = input + (unsentBytes === 0 ? 0 : Math.min(unsentBytes, this.#queued.get(connection) ?? 0))
       if (bytes > 0) buffers.push([client, bytes])
-      // A paused socket fills its buffer without an event.
+      // Keep watching a paused socket, since its read buffer can fill without any event.
       else if (connection.isReading !== false) this.#watched.delete(client)
       total += bytes
     }

@@ -173,7 +173,8 @@ function checkClocks({ clock }: ServerProcessOptions): void {
   const { standbys = [] } = clock
   if (!Array.isArray(standbys) || !standbys.every(isObject))
     throw new CannotStart('bad-option', "clock.standbys: a list such as [{ host: 'beta', port: 3779 }]")
-  // Further properties are ignored, so that an address from elsewhere can be passed as it is. A port alone is local.
+  // Check only `host` and `port`, so that callers can pass an address object with extra properties. A missing host
+  // means localhost, unless the caller has written `hostname` by mistake.
   const { host = 'hostname' in clock ? undefined : defaultHost } = clock as Partial<ClockAddresses>
   checkValues('clock.', clockNeeds, { host, port: clock.port })
   for (const { host, port } of standbys) checkValues('clock.standbys.', clockNeeds, { host, port })

@@ -23,8 +23,8 @@ export abstract class ClockConnection<Request> {
   /** @param anew reconnect if the last request timed out on an open link, which may be dead */
   protected send(clock: ClockAddress, request: Request, anew: boolean): void {
     const isElsewhere = clock.host !== this.#address?.host || clock.port !== this.#address.port
-    // A link that opened while the last request was pending gets a full timeout for one more, or a distant clock would
-    // never answer.
+    // Reconnect only if the link was already open when the timed-out request was sent. Otherwise connecting used up
+    // part of that timeout, and reconnecting each time would never give a distant clock long enough to answer.
     if (isElsewhere || (anew && this.#wasOpenAtLastRequest)) this.close()
     this.#wasOpenAtLastRequest = this.#link !== undefined
     this.#address = clock

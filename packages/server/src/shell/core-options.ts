@@ -38,7 +38,10 @@ export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart
   }
 }
 
-/** The peers share one secret. An autoscaled server has its own, and knows theirs as its parent's. */
+/**
+ * The addresses of the `--peers` servers, which all share one secret. That is normally this server's own. An autoscaled
+ * server has a different one, and uses its parent's instead.
+ */
 function peersOf({ peers }: ServerProcessOptions, { self, remote }: FoundAtStart): Address[] | undefined {
   const { secret } = remote ?? self
   return peers?.map(({ hostname: host, port }) => ({

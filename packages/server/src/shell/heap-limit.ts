@@ -33,7 +33,8 @@ export const connectionLimitOf = (given: Given): number =>
   given.maxConnections ?? connectionsIn(quotaMemoryOf(given))
 
 /**
- * Limits on the off-heap buffers of all clients together, in bytes. Large messages fit even with a small quota memory.
+ * Limits on the off-heap buffers of all clients together, in bytes. They scale with `--quota-memory`, but have a
+ * minimum so that large messages always fit.
  */
 export function bufferLimitsOf(given: Given): Readonly<Record<'sockets' | 'requestBodies', number>> {
   const bytes = Math.max(64 * mebibyte, quotaMemoryOf(given))

@@ -90,7 +90,8 @@ export class HttpServer {
     const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
     const onRefused = ({ socket }: IncomingMessage, refusal: Refusal): void =>
       server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal })
-    // The live page first asks without a token, which is no failed login.
+    // Count a refusal as a failed login only if the request had a token, since the dashboard always tries without one
+    // first.
     const noteRefusal = (request: IncomingMessage, info: string | undefined): string | undefined => {
       if (info !== undefined && bearerOf(request) !== undefined)
         onRefused(request, { code: 'bad-token', info })

@@ -15,8 +15,8 @@ export {
 } from './server-process-options.js'
 export { startServer, type RunningServer, type StopReason } from './start-server.js'
 
-// The exports below are meant for JWP's own packages, but stay because they were released. New names of this kind
-// belong in an `/internal` entry point.
+// The exports below are meant for JWP's own packages, but remain public for backward compatibility. Add new internal
+// exports to an `/internal` entry point.
 export { findSecret, listLocalServers, type LocalServer } from './keyring.js'
 export { readPrivateJson, removeFile, writePrivateJson } from './private-file.js'
 export { describeTrouble } from './disk/disk-trouble.js'

@@ -146,7 +146,8 @@ export class LinkShell {
   #attach(id: LinkId, link: Link): void {
     this.#links.set(id, link)
     link.onMessages = (messages) => {
-      // If these bytes were reported again at the next tick, they would restart the heartbeat timeout.
+      // Mark these bytes as seen. Otherwise `reportProgress` would later report them as new, and wrongly restart the
+      // heartbeat timeout.
       this.#progress.set(link, link.progress)
       for (const raw of messages) if (!this.#received(id, link, raw)) return
     }

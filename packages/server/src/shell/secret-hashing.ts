@@ -52,7 +52,8 @@ export class SecretHashing {
     const salt = given ?? randomBytes(saltBytes).toString('hex')
     const hashed = this.#enqueue(async (): Promise<ServerInput> => {
       const verifier = (await this.#compute(secret, salt)).toString('hex')
-      // With a given salt, the password is a login's and may be wrong.
+      // Cache the password as correct only if it is a new one. If the caller supplied the salt, the password comes from
+      // a login attempt and may be wrong.
       if (given === undefined) this.#keep(verifier, this.#macOf(verifier, secret))
       return { type: 'secret-hashed', job, salt, verifier, ticket: newTicket() }
     })
@@ -70,13 +71,17 @@ export class SecretHashing {
     this.#answer(job, checked)
   }
 
-  /** A cached result resolves before the next socket is read, so it does not count against concurrent logins. */
+  /**
+   * Checks a password against the cache, or else by hashing it. A cache hit resolves before the next socket is read, so
+   * such logins do not accumulate towards the limit on concurrent logins.
+   */
   async #isCorrect(check: Check): Promise<boolean> {
     const { secret, verifier, ticket, isProven = false } = check
     const mac = this.#macOf(verifier, secret)
     const isKnown =
       isProven || this.#correctMacs.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
-    // Evict on a miss, or an attacker could test guesses by response time without waiting for a hash.
+    // Evict the cached password after a wrong guess. Otherwise only the right guess would be answered at once, and an
+    // attacker could rule out the others without waiting for their hashes.
     if (!isKnown) this.#correctMacs.delete(verifier)
     const isCorrect = isKnown || (await this.#hashOrJoin(check, mac))
     if (isCorrect) this.#keep(verifier, mac)

@@ -32,7 +32,8 @@ export function sharedSettings<Defined extends Options>(
 function compared({ kind }: Option, value: unknown): Omit<SharedSetting, 'flag'> {
   if (value === undefined) return { value: 'not set' }
   const text = kind.show(value)
-  // Machines may keep the same files and programs in different folders.
+  // Ignore directories and file paths in the comparison, since machines may keep the same files and programs in
+  // different places.
   if (kind === shellCommand) return hidden(text.trim().replace(/(?<=^|[\s='"])(?:[\w.~$-]*\/)+/g, ''))
   if (kind.isSecret === true || kind === secretUrl || /^https?:\/\//i.test(text)) return hidden(text)
   if (/<(?:file|dir|folder|path)/.test(kind.placeholder ?? '')) return { value: 'a file' }

@@ -21,7 +21,10 @@ export class WriteBuffer {
     return memory.subarray(0, length)
   }
 
-  /** Copies the bytes of a write that is certain to wait, so that a stalled socket pins at most one shared buffer. */
+  /**
+   * Copies the bytes out of the shared buffer, for a write to a socket that is already backed up. A stalled socket thus
+   * keeps at most one shared buffer in memory.
+   */
   copyOut(bytes: Uint8Array): Uint8Array {
     return this.#holds(bytes) ? Buffer.from(bytes) : bytes
   }

@@ -70,9 +70,9 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
   /** The value of `--disk-timeout`. If absent, disk writes have no timeout. */
   readonly diskTimeoutMs?: number
   /**
-   * Minimum timeout for a join or poll; grows with measured latency and depth. Raise: one order survives longer
-   * partitions. Lower: a silently failed root is replaced sooner, after the heartbeat timeout plus twice this: 1.8 s by
-   * default.
+   * The minimum timeout for a join or poll, which grows with measured latency and tree depth. A root that fails
+   * silently is replaced after the heartbeat timeout plus twice this value: 1.8 s by default. A higher value delays
+   * that, but lets the cluster keep a single message order through longer partitions.
    */
   readonly attachTimeoutMs: number
   /**
@@ -80,14 +80,17 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
    */
   readonly pollMinMs: number
   /**
-   * How long to wait for a nearer, connected ancestor after the first `rooted` answer. Its check takes more hops than
-   * the root's, so on a busy machine this must exceed the network latency. Raise: the tree keeps its shape under load.
-   * Lower: a hung ancestor delays healing less.
+   * Once some server has offered to accept an orphan, how long the orphan still waits for a nearer ancestor that it has
+   * connected to. That ancestor must first ask the root, so on a busy machine this must exceed the network latency.
+   * Raise: the tree keeps its shape under load. Lower: a hung ancestor delays recovery less.
    */
   readonly nearerAncestorMs: number
   /** Pause between polls, ±50%. Lower: faster healing, more requests. */
   readonly retryMs: number
-  /** How long an orphan that cannot account for all known servers waits to become root; up to 5× with latency. */
+  /**
+   * How long a server without a parent waits before becoming root, if some known servers have neither answered nor
+   * proved dead. High latency extends the wait up to fivefold.
+   */
   readonly graceMs: number
   /** A server with an empty log and a configured parent becomes root only after this plus `graceMs`. */
   readonly freshAloneMs: number
@@ -116,8 +119,8 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
   /** How long a graceful shutdown waits at most for its entries to be replicated. */
   readonly leaveWaitMs: number
   /**
-   * Under traffic, a server logs its users' delivery positions at this interval plus 5 ms per server. Raise: fewer
-   * entries. Lower: plain clients get fewer duplicates when their server is killed.
+   * While messages flow, a server logs its users' delivery positions at this interval, plus 5 ms for each server in the
+   * cluster. Raise: fewer entries. Lower: clients without a session get fewer duplicates when their server is killed.
    */
   readonly confirmEveryMs: number
   /**
@@ -144,7 +147,10 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
 export interface Limits extends CoreSection<ServerOptionValues, 'limits'> {
   /** Entries per LOG or UP; peers reject more than 4,096. Lower: shorter but more frames. */
   readonly batchEntries: number
-  /** Rows per SNAPSHOT part; peers reject more than 4,096. Lower: shorter but more turns on both sides. */
+  /**
+   * Rows per SNAPSHOT part; peers reject more than 4,096. A lower value needs more parts, but each blocks the sender's
+   * and receiver's event loops for less time.
+   */
   readonly snapshotRows: number
   /**
    * Concurrent pending logins and registrations per address. Raise: one address can delay other logins more. Lower:

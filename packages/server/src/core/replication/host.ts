@@ -20,7 +20,10 @@ import type { TableChanges, Tables } from './storage/store-change.js'
 import type { LinkOwner } from './tree/link-owner.js'
 import type { TreeListener } from './tree/tree-listener.js'
 
-/** Entries up to these indexes are past `--retention-age`, and past `--backlog-age`. */
+/**
+ * Entries up to `oldUpTo` are older than `--retention-age`, and those up to `oldInBacklogUpTo` are older than
+ * `--backlog-age`.
+ */
 export interface OldEntries {
   readonly oldUpTo: LogIndex
   readonly oldInBacklogUpTo: LogIndex
@@ -67,9 +70,15 @@ export interface ReplicationHost {
      * snapshot lacks.
      */
     beforeSnapshot(): () => void
-    /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */
+    /**
+     * The oldest backlog that the log should keep beyond its retention: the user or device `recipient` still needs the
+     * entries after `from`. `from` is Infinity if there is no such backlog.
+     */
     oldestNeeded(): { readonly from: LogIndex; readonly recipient: string | undefined }
-    /** The entries after this index have effects that are not logged yet, so the log keeps them beyond its limits. */
+    /**
+     * The log must keep the entries after this index even beyond its limits, because the `$sys/clients` events derived
+     * from them have not been published yet.
+     */
     droppableUpTo(): LogIndex
   }
   /** The entries up to this index must leave the log, so that it fits the heap; 0: none. */
@@ -97,7 +106,10 @@ export interface ReplicationHost {
     isSurplus(publisher: PublisherId): boolean
   }
   readonly expiredPublishers: {
-    /** As of the applied index: the number that this publisher had when it expired; 0 if it may begin at 1. */
+    /**
+     * The last sequence number that this publisher had when it expired, as of the applied index. Returns 0 if its
+     * numbering may begin at 1.
+     */
     duplicatesUpTo(publisher: PublisherId): number
   }
   /**
@@ -112,21 +124,25 @@ export interface ReplicationHost {
     /** While true, `screen` must not be called. */
     readonly isBusy: boolean
     /**
-     * The cluster's log already has the entries `by` under the sequence numbers of these queued ones. Another server
-     * may have checked and rejected them.
+     * Called when the cluster's log turns out to have the entries `by` under the same sequence numbers as the `queued`
+     * ones. Another server may already have checked its copies of them, and rejected some.
      */
     overtaken(queued: readonly EntryRun[], by: EntryRun): void
-    /** @param rules how much of the cluster's log has been applied; `later`: none, and everything passes for now */
+    /**
+     * Starts checking the queued entries against the cluster's accounts and ACLs.
+     * @param rules whether this server knows all of those rules or only some. With `later` it knows none, so every
+     * entry is admitted for now.
+     */
     screen(queued: readonly EntryRun[], rules: 'complete' | 'incomplete' | 'later'): EntryScreen
   }
-  /** Keeps messages beyond the log. */
+  /** Stores the messages that are still needed after the log has dropped them. */
   readonly archiver: {
     /** Whether the archiver accepts no more entries until a later turn. */
     readonly isBusy: boolean
     /** @returns up to where the log may drop its entries now; call again for the rest */
     archive(upTo: LogIndex, old: OldEntries): LogIndex
   }
-  /** A position in the log for each publisher, stored with the log but not replicated. */
+  /** The log index up to which each session has confirmed delivery. It is stored with the log, but not replicated. */
   readonly cursors: {
     readonly hasChanged: boolean
     restore(publisher: PublisherId, index: LogIndex): void
@@ -134,7 +150,10 @@ export interface ReplicationHost {
     truncateTo(end: LogIndex): void
     forget(publisher: PublisherId): void
   }
-  /** The Lamport timestamp of session resumptions, which parents pass on to their children. */
+  /**
+   * The logical clock that orders the resumptions of a session across servers. Parents pass its value on to their
+   * children.
+   */
   readonly stamps: {
     stampForChildren(): { readonly resumedStamp?: number }
     sawStamp(stamp: number | undefined): void
@@ -154,7 +173,10 @@ export interface ReplicationHost {
     /** Continues the shutdown, and returns whether the host's part is done. */
     advance(): boolean
     nextDeadlineMs(): number | undefined
-    /** How long the host has been closing clients. The wait for replication begins afterwards. */
+    /**
+     * How long the shutdown has spent closing client connections. This time does not count against the wait for
+     * replication.
+     */
     readonly closingMs: number
     /** Whether the host still has entries to publish. */
     readonly isPublishing: boolean

@@ -52,7 +52,8 @@ export class AccountProgram implements AccountSource {
     try {
       check?.(answer)
     } catch (error) {
-      // The real response may still follow, and would be mistaken for the next user's.
+      // Kill a process that printed an invalid line. Its real response may still follow, and would be mistaken for the
+      // response to the next login.
       program.kill()
       throw error
     }

@@ -96,8 +96,8 @@ export class ExternalAccounts {
   }
 
   async #askNow(source: AccountSource, question: Question, digest: string): Promise<AccountAnswer> {
-    // For a token, the response must name the user. A backend that ignores tokens might otherwise accept a missing
-    // secret.
+    // For a login with a token, require the response to name the user. Otherwise a backend that knows nothing of tokens
+    // could approve the request as a login without a password.
     const asked = question.token === undefined ? question.username : undefined
     const read = (text: string): AccountAnswer => readAccount(text, asked)
     try {

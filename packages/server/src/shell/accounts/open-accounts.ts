@@ -45,7 +45,7 @@ function tokensFrom(
       nameClaim: settings.authJwtName,
     })
   } catch (error) {
-    // A URL may hold a password.
+    // Keep a URL out of the error message, since it may contain a password.
     const shown = location.includes('://') ? 'URL' : location
     throw new CannotStart('bad-option', `invalid --auth-jwt-key ${shown}: ${(error as Error).message}`)
   }

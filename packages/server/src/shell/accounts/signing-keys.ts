@@ -48,7 +48,7 @@ export class SigningKeys {
     }
     const text = textOfKeyFile(readFileSync(location))
     this.#take(text)
-    // A pipe can be read only once.
+    // Reload only regular files. The path may be a pipe, which can be read only once.
     const load = statSync(location).isFile()
       ? async () => textOfKeyFile(await readFile(location))
       : () => Promise.resolve(text)
@@ -73,7 +73,7 @@ export class SigningKeys {
     return this.#isFailing
   }
 
-  /** Joins a reload in progress, and does nothing beyond the rate limit. Never rejects. */
+  /** Reloads the keys, or waits for a reload in progress. Does nothing if the rate limit is exceeded. Never rejects. */
   async reload(): Promise<KeySet | undefined> {
     const { reloadEveryMs } = this.#source
     const nowMs = this.#nowMs()

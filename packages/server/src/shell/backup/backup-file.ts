@@ -37,7 +37,7 @@ const formatAt = (level: number): number => (level >= 4 ? level + 1 : serverProt
 const historyLengthBytes = 8
 
 export interface AboutBackup {
-  /** The format. Up to 3, it is the server protocol version of the messages. */
+  /** The backup's format version. Versions up to 3 equal the server protocol version of the messages in it. */
   readonly protocol: number
   readonly software: string
   /** When the backup was made, in ISO 8601 with a precision of seconds. */

@@ -17,7 +17,10 @@ export interface HistoryCounts {
 
 type Redaction = ReturnType<Inspection['redaction']>
 
-/** The history without purged payloads, and with current ages. Undefined: the backup needs no history. */
+/**
+ * Prepares the message history for a backup: removes purged payloads, and updates the recorded ages of messages.
+ * Returns undefined if the backup needs no history section.
+ */
 export function redactedHistory(
   parts: Iterable<HistoryPart> | undefined,
   redaction: Redaction,

@@ -81,12 +81,13 @@ async function fill(folder: string, state: StoredState): Promise<void> {
   try {
     makeJournal(folder)
     const change = { number: 1, restart: base, append: { from: base.index + 1, runs } }
-    // A restored cluster is a new one: no server of the original can join it.
+    // Reset `oldestLevel`: no server of the original cluster can join the restored one, so older servers need not hold
+    // back its feature level.
     const changes = [{ ...change, commit, highestEpochNumber, oldestLevel: newestLevel }]
     await new ChangeWriter(tables, readContents(tables).shape).write([{ changes }], 0)
     // Store no server name: the first server that starts with this folder claims it.
     tables.root.transactionSync(() => {
-      // Writing newer kinds of entries may already have set a newer format.
+      // Set the folder's format version, unless the write above has already set a newer one that its entries need.
       if (fact(tables, 'format', count) === undefined)
         tables.digests.put(tables.facts, 'format', encodeRecord(firstFormat))
       tables.digests.put(tables.facts, 'starts', encodeRecord(1))

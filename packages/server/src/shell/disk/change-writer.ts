@@ -54,8 +54,8 @@ export class ChangeWriter {
    * @param number the number of the last journal write that they cover
    */
   async write(groups: readonly ChangeGroup[], number: number): Promise<void> {
-    // A batch would block the event loop, and there may be a million rows. A child transaction stays open while other
-    // work runs, and is rolled back if it fails midway.
+    // Use an lmdb child transaction, which can stay open while the event loop runs, and is rolled back if it fails
+    // midway. An lmdb batch would block the event loop, and there may be a million rows.
     try {
       await this.tables.root.childTransaction(async () => {
         for (const _ of this.#writeInSteps(groups, number)) await setImmediate()
@@ -141,7 +141,7 @@ export class ChangeWriter {
 const levelOfStrictMode = 5
 
 function formatOf({ restart, append, queued, strict }: StoreChange): number {
-  // An older release would run a strict folder in the default mode.
+  // Strict mode needs a format that older releases refuse to open, since they would run the folder in the default mode.
   if (strict !== undefined) return formatAt(levelOfStrictMode)
   const inEntries = levelNeededBy([...(append?.runs ?? []), ...(queued ?? [])], nodePlatform)
   return formatAt(Math.max(restart?.level ?? 1, inEntries))

@@ -10,11 +10,11 @@ import { fileURLToPath } from 'node:url'
 export interface Verdict {
   /** Why the file cannot be used. */
   readonly flaw?: string
-  /** Why the check gave no answer, which proves no damage. */
+  /** Why the check could not be completed. This does not mean that the file is corrupt. */
   readonly failure?: string
 }
 
-/** The time limit is far more than slow disks need. */
+/** The check's minimum time limit, which grows with the file's size. It is far more than slow disks need. */
 const minLimitMs = 120_000
 const limitMsPerMebibyte = 1_000
 
@@ -23,8 +23,8 @@ const releaseLine = 'release'
 /** Signals that end a process which follows a bad pointer. Any other signal was sent from outside. */
 const crashes = new Set<string | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE', 'SIGTRAP'])
 /**
- * Windows reports the same as exit codes: access violation, in-page error, illegal instruction, division by zero, stack
- * overflow, heap corruption and abort.
+ * The exit codes with which Windows reports a crash: access violation, in-page error, illegal instruction, division by
+ * zero, stack overflow, heap corruption and abort.
  */
 const windowsCrashes = new Set<number | null>([
   0xc0000005, 0xc0000006, 0xc000001d, 0xc0000094, 0xc00000fd, 0xc0000374, 0xc0000409,

@@ -78,7 +78,8 @@ export class DataFolder {
   #refuseForeign(): void {
     if (existsSync(join(this.path, 'data.mdb'))) return
     const names = readdirSync(this.path)
-    // An unrelated folder may contain a `history` too, so accept that name only beside our stage file.
+    // An unrelated folder may also contain something named `history`. Accept that name only if `stageFile` shows that a
+    // server has used the folder.
     const own = names.includes(stageFile) ? ['lock.mdb', historyFolder] : ['lock.mdb']
     const foreign = names.find((name) => !own.includes(name) && !harmless.test(name))
     if (foreign !== undefined)

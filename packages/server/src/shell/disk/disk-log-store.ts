@@ -46,7 +46,8 @@ export class DiskLogStore implements LogStore {
 
   /** @param isVerified skip the checksums, which were already verified. @throws DamagedData */
   *scan(isVerified = false): Generator<LogRun> {
-    // The caller may read other entries meanwhile, which overwrites LMDB's buffer.
+    // Copy each block out of LMDB's shared read buffer, which is overwritten if the caller reads other entries during
+    // the scan.
     let memory = Buffer.alloc(0)
     const recordAt = (key: LogIndex): Buffer | undefined => {
       const record = this.#borrow(key)
@@ -75,7 +76,7 @@ export class DiskLogStore implements LogStore {
   /** Reads into LMDB's reusable buffer, since allocation would dominate the time. */
   readonly #borrow = (key: LogIndex): Buffer | undefined => {
     const record = this.#table.getBinaryFast(key)
-    // lmdb overrides `length` on a larger buffer.
+    // lmdb returns a large shared buffer with an overridden `length` property. Make a real view of that length.
     return record && Buffer.from(record.buffer, record.byteOffset, record.length)
   }
 

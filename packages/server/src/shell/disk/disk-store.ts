@@ -154,7 +154,8 @@ export class DiskStore {
       return this.#log.read(index, isSparse)
     } catch (error) {
       const info = `cannot read the log in ${this.folder.path}: ${describeTrouble(error)}`
-      // The core does not see the failure of a read outside its inputs, such as a backup's.
+      // Report the failure to the core as well as throwing. The caller may be a backup, in which case the core would
+      // never see the exception.
       setImmediate(() => this.#handle({ type: 'store-failed', info }))
       throw new Error(info, { cause: error })
     }

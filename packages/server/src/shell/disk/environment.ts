@@ -19,8 +19,8 @@ export async function openEnvironment(folder: string, { sync }: TablesOptions): 
   const durability = sync ? { overlappingSync: false } : { noSync: true }
   // The files hold password verifiers, so only the owner may read them. This option is missing from lmdb's types.
   const privately = { permissionsMode: 0o600 }
-  // The batches here are transactions already. A turn's own batch would add a promise that no code can reach, and its
-  // failure would end the process.
+  // Turn off lmdb's automatic batching per event-loop turn, since all writes here use explicit transactions. It creates
+  // a promise that we cannot catch, so a failed commit would crash the process.
   const batching = { eventTurnBatching: false }
   // Without `noSubdir`, lmdb takes a path with a dot in its last part for the name of a file.
   return open({ path: folder, noSubdir: false, maxDbs: 16, ...durability, ...batching, ...privately })

@@ -1,6 +1,6 @@
 /**
- * Overwrites what the log has dropped, where it would otherwise stay until its space is reused: in both journal files,
- * and in the unused bytes of `data.mdb`. It works in steps, each after a checkpoint and before the next may begin.
+ * Erases dropped log entries from the disk, where they would otherwise stay until their space is reused. It overwrites
+ * both journal files and the unused bytes of `data.mdb`, in steps that each run between two checkpoints.
  */
 import { join } from 'node:path'
 import { journalFiles, type Journal } from './journal.js'

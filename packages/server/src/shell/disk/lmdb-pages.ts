@@ -90,7 +90,10 @@ export class LmdbPages {
     return numberAt(this.#read(number * this.pageBytes + pageAt.txnId, 8), 0)
   }
 
-  /** The named tables, which must fit one page. Its header is not needed. */
+  /**
+   * Reads the list of named tables from this page, which must hold all of them. The page's header is not read, so it
+   * may be corrupt.
+   */
   tablesIn(number: number | undefined): Map<string, Tree> {
     const tables = new Map<string, Tree>()
     if (number === undefined || number >= this.pageCount) return tables

@@ -122,7 +122,10 @@ export class LogBlocks {
     this.#end = Math.max(this.#end, base)
   }
 
-  /** Replaces the dropped entries of the first block by empty ones, since the block may outlast them by far. */
+  /**
+   * Overwrites the dropped entries in the oldest block with empty ones. Their contents would otherwise stay on disk
+   * until the whole block is dropped, which may be much later.
+   */
   blankDropped(): void {
     const first = this.#firsts[this.#dead] ?? Infinity
     if (first > this.#base || this.#blankedUpTo === this.#base) return

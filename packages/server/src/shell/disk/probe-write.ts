@@ -1,4 +1,6 @@
-/** Used by the processes that check an LMDB file: see `check-process.ts`. */
+/**
+ * A trial write, with which the child processes of `check-process.ts` find LMDB corruption that reads do not reveal.
+ */
 import { ABORT, type Database, type RootDatabase } from 'lmdb'
 
 /** Begins a write and aborts it. A write that needs a new page walks the list of free pages. */

@@ -1,6 +1,6 @@
 /**
- * A digest of each table, stored with every transaction. A row's own checksum covers neither its key nor its presence,
- * and older releases must be able to read the rows as they are.
+ * Keeps a digest of each table, stored with every transaction, to detect corrupt keys and missing rows. A row's own
+ * checksum covers only its value, and cannot be changed because older releases must still read the rows.
  */
 import { crc32 } from 'node:zlib'
 import type { Database, Key, RootDatabase } from 'lmdb'
@@ -86,8 +86,8 @@ export class TableDigests {
 
   /** Computes a table's digest. Even without a stored digest, this detects rows that a scan or a lookup misses. */
   #sumOf(table: Database, name: string): number {
-    // The raw view only supplies the keys' bytes. Lookups use `table`, whose key encoding adds the padding that they
-    // need.
+    // Open the table in binary mode only to list its keys as bytes. Look them up through `table`, whose key encoder
+    // adds the padding that a lookup needs.
     const raw = this.#root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' })
     let [sum, rows] = [0, 0]
     for (const key of raw.getKeys()) {
@@ -109,6 +109,9 @@ export class TableDigests {
   }
 }
 
-/** lmdb overrides `length` on a larger buffer. */
+/**
+ * Hashes a row's key and the start of its value. The explicit bound is needed because lmdb may return a larger buffer
+ * with an overridden `length`.
+ */
 const hashOf = (key: Buffer, value: Buffer): number =>
   crc32(value.subarray(0, Math.min(valueBytes, value.length)), crc32(key))

@@ -43,7 +43,7 @@ export interface Tables {
   readonly root: RootDatabase
   /** All writes go through this object, which maintains the tables' checksums. */
   readonly digests: TableDigests
-  /** Name of a fact → record. */
+  /** Small metadata values, by name. */
   readonly facts: Database<Buffer, FactName>
   /** First index → record of a block of log entries, valid up to the next block's first index or the log's end. */
   readonly log: Database<Buffer, number>
@@ -60,7 +60,7 @@ export interface Tables {
    * stored in `facts`.
    */
   readonly projections: ReadonlyMap<StoredTable, Database<Buffer, string | number>>
-  /** Publisher → how far its session has confirmed. */
+  /** The log index up to which each session has confirmed delivery, by publisher id. */
   readonly cursors: Database<number, string>
 }
 

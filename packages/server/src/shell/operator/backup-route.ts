@@ -27,7 +27,7 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
       history?.close()
     })
     response.setTimeout(stallLimitMs, () => response.destroy())
-    // A client that disconnects early finds no checksum at the end.
+    // Ignore errors: an interrupted download lacks the final checksum, so the client can tell that it is incomplete.
     pipeline(Readable.from(backupBytes(about, messages, parts)), response).catch(() => undefined)
   },
 })

@@ -141,7 +141,7 @@ function firstSample(watch: Pick<TreeWatch, 'follow'>): Promise<TreeChange> {
   return new Promise((resolve) => {
     const unfollow = watch.follow((change) => {
       resolve(JSON.parse(change) as TreeChange)
-      // The first change may arrive before `follow` returns.
+      // Defer the call, since this callback may run before `follow` has returned `unfollow`.
       setImmediate(() => {
         unfollow()
       })

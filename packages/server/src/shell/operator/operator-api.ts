@@ -1,6 +1,6 @@
 /**
- * The operator API: a list of HTTP routes, one for each command. Only the operator token authorises a request, or
- * for the live page's routes a pass that was issued for it. An address never does, not even loopback.
+ * The operator API: a list of HTTP routes, one for each command. Every request needs the operator token, even from
+ * loopback. The dashboard's routes also accept a pass, a browser credential that is obtained with that token.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'

@@ -15,9 +15,10 @@ export interface ServerVersions extends ClusterAnswer {
 }
 
 /**
- * @param newest the feature level that a server must support not to be behind
- * @param reported the servers that the tree's level reports name. That list is incomplete, because a server does not
- *   name those that are as new as itself, so it only counts for servers that have not answered.
+ * Lists the servers' versions, and which servers need an upgrade.
+ * @param newest the feature level that an up-to-date server supports
+ * @param reported the servers that other servers report as outdated. This list is used only for servers that have not
+ * answered, because it is incomplete: no server reports one that is as new as itself.
  */
 export function serverVersions(
   view: NetworkView,

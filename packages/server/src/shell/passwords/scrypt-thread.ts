@@ -1,2 +1,2 @@
-/** The released entry point `@jwp/server/scrypt-thread`. It has no exports, and importing it has no effect. */
+/** An empty module, kept so that imports of `@jwp/server/scrypt-thread` written for earlier releases still resolve. */
 export {}

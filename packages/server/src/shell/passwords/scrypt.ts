@@ -20,8 +20,9 @@ export function isSameVerifier(actual: Buffer, stored: string): boolean {
 }
 
 /**
- * Release 2d5258b8 issues the input of scrypt's final PBKDF2 as a ticket. Accepting it spares a rolling upgrade one
- * hash for every connected user.
+ * Checks a login ticket issued by release 2d5258b8. Such a ticket is the input of scrypt's last step (PBKDF2), so only
+ * that cheap step is needed to verify the password. During a rolling upgrade, this saves a full hash for every user who
+ * reconnects.
  */
 export function isReleasedTicket(ticket: string | undefined, password: string, stored: string): boolean {
   const bytes = Buffer.from(ticket ?? '', 'base64')

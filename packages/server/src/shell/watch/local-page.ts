@@ -17,7 +17,10 @@ export interface LocalPageOptions {
   readonly site: string
   readonly look: () => Promise<TreeSample>
   readonly act: NonNullable<WatchApiNeeds['act']>
-  /** Serves the Clients, Topics and Groups views to holders of a pass. Without it, the page has only the tree. */
+  /**
+   * Supplies the data for the dashboard's Clients, Topics and Groups views, which need an authorised browser. If
+   * absent, the dashboard shows only the tree of servers.
+   */
   readonly askOperatorApi?: AskOperatorApi | undefined
 }
 

@@ -14,8 +14,8 @@ export type AskOperatorApi = (
 ) => Promise<{ readonly code: number; readonly text: string }>
 
 /**
- * Only the routes that a server allows with an operator pass. The relay's token could do much more, such as take a
- * backup.
+ * The routes to relay: only those that a server itself opens to the dashboard. The relay uses the operator token, which
+ * would allow much more, such as taking a backup.
  */
 const methodsByPath = new Map([
   ['/clients', ['GET']],

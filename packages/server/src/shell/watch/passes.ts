@@ -13,7 +13,7 @@ const maxPasses = 1_000
 
 export class Passes {
   readonly #codes = new Map<string, { readonly untilMs: number; readonly scope: Scope }>()
-  /** The issued passes, oldest first. */
+  /** The access tokens (passes) issued to browsers, with their scopes, oldest first. */
   readonly #passes = new Map<string, Scope>()
 
   constructor(private readonly codeLifeMs = usualCodeLifeMs) {}

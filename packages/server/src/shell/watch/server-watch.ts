@@ -40,7 +40,7 @@ export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
       const { answered, ...view } = await walkNetwork([self(), ...known], ask)
       const asked = new Set(known.map(({ host, port }) => `${host}:${port}`))
       known = answered
-      // Leave out a silent server that only our last poll knows of: it has left the cluster.
+      // Leave out an unresponsive server that was polled only because it answered last time. It has left the cluster.
       const peers = new Set(
         core()
           .status()

@@ -21,7 +21,9 @@ export interface WatchApiNeeds {
   readonly feeds?: Pick<OpenFeeds, 'add'>
   /** Why the request's host name or origin is not allowed. */
   readonly whyForeign: (request: IncomingMessage) => string | undefined
-  /** Why the request may not see the tree without a pass. */
+  /**
+   * Why a request that has no dashboard access token (pass) may not see the tree of servers, or undefined if it may.
+   */
   readonly whyNoAccess: (request: IncomingMessage) => string | undefined
   /** Why the request may not obtain a single-use access code for the dashboard. */
   readonly whyNoCode: (request: IncomingMessage) => string | undefined

@@ -16,7 +16,7 @@ import type { TreeParts } from '../parts.js'
  */
 export const receiptDelayMs = 20
 
-/** Batch numbers of one child. */
+/** The progress of one child's numbered batches of entries: received, stored, and confirmed to the child. */
 interface Receipts {
   received: number
   /** Highest batch submitted to the disk. */
@@ -28,7 +28,7 @@ interface Receipts {
   isAwaited: boolean
   /** When to send the receipt alone; undefined: none is pending. */
   dueMs: number | undefined
-  /** The deadline passed before the disk confirmed anything. */
+  /** The receipt became due while its batches were still being written to disk. */
   isLate: boolean
 }
 

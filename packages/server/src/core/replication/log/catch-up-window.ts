@@ -12,8 +12,8 @@ import { entryOverheadBytes } from './run-size.js'
 const windowBytes = 8_388_608
 const windowFrames = 64
 /**
- * A full window is abandoned after this long, so that a hung disk cannot hold up the log of all servers. Without the
- * window, the child soon gives up.
+ * If a full window stays unacknowledged for this long, flow control is turned off for the child, so that its hung disk
+ * cannot force all servers to keep their logs. The child's unwritten data then soon exceeds its limit, and it stops.
  */
 const ackTimeoutMs = 30_000
 

@@ -94,7 +94,7 @@ export class ClockChoice {
     this.#tried.add(keyOf(this.#current))
     const at = all.findIndex((clock) => isSame(clock, this.#current))
     const others = [...all.slice(at + 1), ...all.slice(0, at + 1)]
-    // Bounds redirect loops and endless redirect chains.
+    // Limit the attempts, since standby clocks could keep redirecting to each other or to ever new addresses.
     const mayRetry = this.#tried.size < 2 * all.length
     const untried = [...(hint === undefined ? [] : [hint]), ...others].find(
       (clock) => !this.#tried.has(keyOf(clock)),

@@ -15,7 +15,10 @@ export class ClusterLevel implements LogProjection {
 
   constructor(private readonly needs: Pick<Shared, 'platform'>) {}
 
-  /** The highest level seen. The log may lag behind it, briefly or after a merge. */
+  /**
+   * The highest feature level seen in this server's log or a neighbour's. The applied log (`inLog`) may be at a lower
+   * level, briefly or after a merge.
+   */
   get now(): number {
     return this.#highest
   }

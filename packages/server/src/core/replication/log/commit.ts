@@ -12,8 +12,8 @@ import type { Log } from './log.js'
 import type { Shared } from '../../base/shared.js'
 
 /**
- * A lone root starts waiting for its first child's acknowledgements once the child lags by at most this share of the
- * retention, and at most `nearBytes`.
+ * A root without in-sync children commits alone while a new child catches up. It starts waiting for the child's
+ * acknowledgements once the child's lag is within both this share of the log's size limit and `nearBytes`.
  */
 const nearShare = 1 / 256
 const nearBytes = 1_048_576
@@ -25,8 +25,8 @@ export interface CommitNeeds extends Pick<Shared, 'turnChanges' | 'options'> {
   readonly inSync: InSyncChildren
   readonly alone: Pick<AloneCheck, 'mayCommitAlone' | 'certainAtMs'>
   /**
-   * Strict mode: limits `stored`, the index stored here and on the in-sync children, to what the members have
-   * acknowledged.
+   * In strict mode, returns the index that may be committed. It takes the index stored here and on all in-sync
+   * children, and lowers it to what every member of the recorded in-sync set has acknowledged.
    */
   readonly byMembers?: ((stored: LogIndex) => LogIndex) | undefined
   /** The highest index on our own disk. */

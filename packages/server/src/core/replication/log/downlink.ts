@@ -33,8 +33,8 @@ const batchesPerTurn = 4
  */
 const coldStep = { bytes: 131_072, everyMs: 2 }
 /**
- * The most that a turn may append for the load to count as light. Far less than `coldStep`, so that the child catches
- * up.
+ * Live traffic counts as light while one event-loop turn appends at most this much. It is far less than `coldStep`, so
+ * that a child that is sent the log at that limited rate still catches up.
  */
 const lightLoad = { entries: 8, bytes: 16_384 }
 
@@ -157,8 +157,8 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   /**
-   * The child needs entries that we have dropped, so it restarts from our base. Later entries are retained until they
-   * have been sent to it.
+   * Creates a snapshot for a child that needs entries which our log has dropped. The entries after the snapshot are
+   * retained until they have been sent to that child.
    */
   #snapshot(): SnapshotParts {
     const { log, options } = this.needs
@@ -188,7 +188,8 @@ export class Downlink implements TreeListener, LogFollower {
 
   #isLoadLight(): boolean {
     const { log, commit, liveTraffic } = this.needs
-    // Uncommitted entries count too, since they may be waiting for this very child.
+    // Count uncommitted entries as load, besides the new ones. Their commit may be waiting for the lagging child, which
+    // should then not be throttled.
     const after = Math.max(Math.min(this.#endBefore, commit.index), log.base)
     return (
       liveTraffic.isRecent &&

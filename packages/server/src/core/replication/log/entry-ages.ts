@@ -1,9 +1,9 @@
 /**
- * How long this server has held its log entries, by a monotonic clock that pauses with the process. The wall clock is
- * ignored: one that is days ahead must not make a backlog look old.
+ * Tracks how long this server has held its log entries, on a monotonic clock that pauses with the process. The wall
+ * clock is ignored: one that is days ahead must not make a backlog look old.
  *
- * This is consistent with log time: extrapolated from the newest entry by the same clock, it never makes an entry
- * younger than its age here. Entries loaded from disk or a snapshot age from that moment.
+ * Entries loaded from disk or a snapshot start at age 0. An age here never exceeds the age that follows from the log's
+ * timestamps, if the same monotonic clock is used to extrapolate from the newest entry.
  */
 import type { LogIndex } from '@jwp/protocol'
 

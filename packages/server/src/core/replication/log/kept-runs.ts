@@ -38,8 +38,8 @@ export class KeptRuns {
   }
 
   /**
-   * Joins the short runs up to this index. As an object, such a run and the frame that it keeps alive take more memory
-   * than its messages.
+   * Joins small batches of entries up to this index, to save memory. A small batch's object, and the network frame that
+   * it refers to, take more memory than its messages.
    */
   compact(upTo: LogIndex): void {
     let to = (this.#compacted = Math.max(this.#compacted, this.#dead))

@@ -58,7 +58,8 @@ export class LevelChanges {
     if (seen !== this.#seen) this.#sinceMs = time.nowMs
     this.#seen = seen
     const isSteady = time.nowMs - this.#sinceMs >= steadyMs
-    // After a failover, the older servers may be among the orphans that have yet to reattach.
+    // After a failover, servers with older software may not have reattached yet. Raising the level during the grace
+    // period could lock them out.
     const mayLockOut = supportedLevels.oldest < speaks && time.nowMs - this.#sinceMs < options.timing.graceMs
     if ((policy === 'newest' && !mayLockOut) || (policy === 'auto' && isSteady)) return speaks
     return Math.min(clusterLevel.now, speaks)

@@ -1,6 +1,7 @@
 /**
- * Decides whether an entry that needs a feature level may be published, and raises the level on first need. A cluster that
- * has had an older server keeps its level until an operator raises it: that server may be restarting, or be rolled back to.
+ * Decides whether an entry that needs a feature level may be published, and raises the cluster's level when it is first
+ * needed. If the cluster has ever had a server too old for that level, only an operator can raise it: that server may
+ * just be restarting, or the upgrade may be rolled back.
  */
 import { levelOfKind, type EntryKind, type LevelBody } from '@jwp/protocol'
 import type { LogParts } from './parts.js'
@@ -44,7 +45,8 @@ export class LevelGate {
     if (needed <= clusterLevel.now) return undefined
     if (this.needsOperator(feature))
       return `the cluster is at feature level ${clusterLevel.now}, and this needs level ${needed}: upgrade all servers, then run "jwp level ${needed}"`
-    // The cluster that this orphan is about to join may have older servers.
+    // A server without a parent must not raise the level, since the cluster that it is about to join may have older
+    // servers.
     return role.isOrphan ? 'this server is not connected to its cluster: try again in a moment' : undefined
   }
 

@@ -35,7 +35,8 @@ export class LevelGuard implements TreeListener {
     if (speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= speaks) return true
-    // The entries are numbered and cannot be withdrawn, so we may only join a tree that can read them.
+    // These entries already have sequence numbers and cannot be withdrawn. Record the feature level that they need, so
+    // that this server next joins only a tree that can read them.
     clusterLevel.saw(needed)
     leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
     return false
@@ -48,8 +49,8 @@ export class LevelGuard implements TreeListener {
     if (child === undefined || child.speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= child.speaks) return true
-    // Record the level at once. A root may not apply these entries until children stop joining, and would keep
-    // readmitting this child until then.
+    // Record the level now instead of when these entries are applied, so that the child's next join is rejected.
+    // Otherwise a root would keep readmitting the child, and those joins could keep it from ever applying the entries.
     clusterLevel.saw(needed)
     const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })

@@ -65,8 +65,8 @@ export class LogIntake implements TreeListener, LogFollower {
       this.#reconcile(index, run, truncated)
       index += run.count
     }
-    // Normally, entries of another epoch truncate our stale tail. An idle cluster has none to send, so the parent sets
-    // `cut` instead.
+    // Stale entries at the end of our log are normally truncated when conflicting ones arrive. In an idle cluster none
+    // arrive, so the parent requests the truncation with `cut`.
     if (message.cut === true && message.runs.length === 0)
       truncated.push(...truncation.truncateTo(message.from - 1))
     if (truncated.length > 0) uplink.again(truncated)
@@ -79,8 +79,9 @@ export class LogIntake implements TreeListener, LogFollower {
   }
 
   /**
-   * Acknowledges at once when the parent is the root and our log is a prefix of its log. Otherwise a child in an idle
-   * cluster would not be an heir until the next message, and a root failover would take the whole grace period.
+   * Acknowledges our whole log without waiting for new entries. Call it when the parent is the root and our log is a
+   * prefix of the root's. In an idle cluster, this server would otherwise not count as in sync until the next message,
+   * and could replace a failed root only after the whole grace period.
    */
   acknowledgeAll(): void {
     this.#dueAck = this.needs.log.last

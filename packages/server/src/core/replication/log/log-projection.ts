@@ -1,6 +1,6 @@
 /**
- * State that is a function of the applied log, and so the same on every server at the same index. The host supplies one
- * ordered list, through which all are applied, truncated, settled and restarted. Each implements the hooks it needs.
+ * A projection is state computed from the applied log, and so is the same on every server at the same index. The broker
+ * supplies the list of projections, whose hooks are called in list order. Each implements only the hooks that it needs.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import type { StoredBase } from '../storage/store-change.js'
@@ -11,7 +11,10 @@ export interface Restart {
   readonly base: StoredBase
   /** The old and the new log are identical up to this index. */
   readonly common: LogIndex
-  /** Like `common`, but including the entries that will follow the new base. Default: `common`. */
+  /**
+   * The old log and the root's whole log are identical up to this index. Unlike `common`, it may lie beyond the
+   * snapshot. Default: `common`.
+   */
   readonly commonWithRoot?: LogIndex
   /** Each publisher's last number among the entries that the old log had dropped. */
   readonly droppedBefore: StoredBase['marks']

@@ -331,7 +331,7 @@ export class Log {
     return entry?.kind === 'skip' ? this.#lastNumbers.skippedBy(entry, index) : []
   }
 
-  /** The log branch that held the entries covered by the retained `skip` entry at `index`. */
+  /** For the `skip` entry at `index`: which part of a log that was replaced in a merge held the skipped entries. */
   skipOriginAt(index: LogIndex): DroppedBranch | undefined {
     const entry = this.at(index)
     return entry?.kind === 'skip' ? this.#lastNumbers.originOf(entry) : undefined

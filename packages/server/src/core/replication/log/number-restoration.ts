@@ -39,8 +39,9 @@ export class NumberRestoration implements LogFollower {
   }
 
   /**
-   * Like `delaysEntriesOf`, for a `skip` entry, which would otherwise report logged messages as lost, or restore too
-   * low a number.
+   * Whether this `skip` entry must wait until the expired publishers that it names have their sequence numbers
+   * restored. If so, starts restoring them. Logged earlier, the entry would report logged messages as lost, or restore
+   * too low a number.
    */
   delaysSkip(skip: PendingEntry): boolean {
     const { log } = this.needs

@@ -87,7 +87,10 @@ export class OwnEntries implements LogProjection {
       else for (let k = 0; k < run.count; k++) this.publishActivity(run.pendingAt(k))
   }
 
-  /** Covers gaps in publishers' numbers. Uses a fresh publisher id each time, since ours may have a gap too. */
+  /**
+   * Publishes `skip` entries, which advance publishers' sequence numbers past a gap. Each uses a fresh publisher id,
+   * since an entry under this server's own id could itself be stuck behind a gap.
+   */
   skip(marks: readonly PublisherMark[], origin?: DroppedBranch | typeof restoring): void {
     const { self, platform, random, publish } = this.needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
@@ -98,7 +101,10 @@ export class OwnEntries implements LogProjection {
     }
   }
 
-  /** Our entries that the snapshot covers will not be applied individually. */
+  /**
+   * After a snapshot, runs the callbacks of this server's entries that it covers, since `apply` will never see those
+   * entries.
+   */
   endRestart(index: LogIndex): void {
     const { log, self } = this.needs
     this.#passed(log.lastNumber(self.publisher), index)

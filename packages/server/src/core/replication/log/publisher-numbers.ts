@@ -16,13 +16,19 @@ import type {
 import { noPublisher } from '@jwp/protocol'
 import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 
-/** Identifies entries that a replaced log had already dropped: the terms of its entries after an index. */
+/**
+ * Identifies the part of a log that was lost when a snapshot replaced it, because its entries had already been dropped.
+ * `lineage` lists the terms of that log's entries after the index `after`.
+ */
 export interface DroppedBranch {
   readonly after: LogIndex
   readonly lineage: Lineage
 }
 
-/** Marks a `skip` entry whose numbers were in this log until they expired. Older releases report a gap for them. */
+/**
+ * Marks a `skip` entry that only restores the sequence numbers of expired publishers, so no message was lost. Older
+ * releases ignore the mark and report a gap.
+ */
 export const restoring = 'expired'
 
 export class PublisherNumbers {

@@ -34,7 +34,10 @@ export interface QuarantineNeeds extends TreeParts {
 }
 
 export class Quarantine implements TreeListener {
-  /** The first term of the cluster's log. Undefined: no quarantine. */
+  /**
+   * Identifies the cluster that this server is joining, by the first term of its log. Undefined if no quarantine is in
+   * progress.
+   */
   #cluster: Epoch | undefined
   /** The root's log when we attached. Undefined: we have no parent. */
   #awaited: Lineage | undefined
@@ -77,8 +80,10 @@ export class Quarantine implements TreeListener {
   }
 
   /**
-   * Ends the quarantine early. If our log is already a prefix of the cluster's, a later merge would check nothing, and
-   * we know only some of its ACLs, so all doubtful entries are rejected. Any other log is checked when it merges.
+   * Ends the quarantine early, since a root has no parent to catch up from. If our log is still unrelated to the
+   * cluster's, the queued entries pass for now, and are checked when the two logs merge. If it is already a prefix of
+   * the cluster's, no later check would happen. We then know only some of the ACLs, so all doubtful entries are
+   * rejected.
    */
   becameRoot(): void {
     if (this.isOn) this.#end(this.needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')
@@ -95,8 +100,9 @@ export class Quarantine implements TreeListener {
   }
 
   /**
-   * Whether joining this cluster needs a quarantine. It does not if our log is the older one and has rules of its own,
-   * which happens when an older release has ranked the two logs by length.
+   * Whether our queued entries must be checked against this cluster's accounts and ACLs, because its log is unrelated
+   * to ours. The check is skipped if our log is the older one and has accounts or ACLs itself. Such a log normally wins
+   * the merge, but can lose to an older release, which compares only lengths.
    */
   #isForeignTo(cluster: Epoch, { hasRules, path, age }: ParentFound['answer']): boolean {
     const { log, origins, self, host } = this.needs
@@ -112,7 +118,8 @@ export class Quarantine implements TreeListener {
     if (this.#cluster === undefined || this.#awaited === undefined) return false
     const { commit, log, isSnapshotDue, host } = this.needs
     if (isSnapshotDue() || host.screening.isBusy || commit.applied === 0) return false
-    // Reaching a later term also counts as caught up, since a new root's log may be shorter than the awaited one.
+    // Reaching a later term also counts as caught up. The root has then changed, and the new root's log may be shorter
+    // than the one that we set out to fetch.
     const isLaterTerm = epochNumber(log.epochAt(commit.applied)!) > epochNumber(this.#awaited.at(-1)![0])
     return isLaterTerm || commit.applied >= lineageEnd(this.#awaited)
   }

@@ -63,7 +63,10 @@ export class Retention implements LogFollower {
     if (this.isDue) this.#dropOld()
   }
 
-  /** Backpressured publishers may be waiting for the log to shrink, with no other event to trigger a turn. */
+  /**
+   * Requests a wake-up while more entries are due to be dropped, or while publishers are paused. They may be waiting
+   * for the log to shrink, and nothing else might wake the server.
+   */
   nextDeadlineMs(): number | undefined {
     const { time, host } = this.needs
     if (this.#hasMore && !host.archiver.isBusy) return time.nowMs
@@ -85,7 +88,8 @@ export class Retention implements LogFollower {
 
   #dropOld(): void {
     const { host, log, time, options, persistence, projections } = this.needs
-    // On a disk each drop costs an fsync, and a small excess costs no memory.
+    // With a disk, let the log exceed its size limit by one step before dropping more often. Each drop costs an fsync,
+    // whereas the excess takes no memory.
     const isFull =
       log.bytes > options.limits.retentionBytes + (options.disk === undefined ? 0 : stepBytes) ||
       host.logMemory.excessUpTo > log.base
@@ -119,8 +123,8 @@ export class Retention implements LogFollower {
     for (const run of log.mixedRunsBetween(next, droppable)) {
       const first = next
       next += run.count
-      // The marker entry that begins a term has a timestamp that implies no age, so it is dropped together with the
-      // next entry.
+      // The marker entry that begins a term is dropped only together with the next entry, since its timestamp does not
+      // reflect when it was written.
       if (run.kind === 'marker') continue
       for (let k = 0; k < run.count; k++) {
         const at = first + k

@@ -38,7 +38,10 @@ interface ClockRequest {
   /** The request's timeout. */
   readonly limitMs: number
   deadlineMs: number
-  /** The deadline has passed once; the answer may still be unread after a long local turn. */
+  /**
+   * The deadline has passed and was briefly extended, in case the answer arrived while this server was too busy to read
+   * it.
+   */
   isOverdue: boolean
   /** A retry delay: no request is sent until the deadline. */
   readonly isBackoff: boolean
@@ -154,7 +157,10 @@ export class Sequencer implements TreeListener {
     this.#readyNumbers.set(publisher, last)
   }
 
-  /** On hybrid time, ready entries beyond the per-turn limit need another turn at once. */
+  /**
+   * Whether entries are left to sequence in another turn at once. That applies only while the clock is unavailable,
+   * since otherwise its answer triggers the next turn.
+   */
   get hasMore(): boolean {
     const { role, persistence } = this.needs
     return role.isRoot && !this.#clockAnswers && this.#readyCount > 0 && !persistence.isBehind
@@ -231,7 +237,7 @@ export class Sequencer implements TreeListener {
     const { time, clocks } = this.needs
     if (this.#request === undefined || time.nowMs < this.#request.deadlineMs) return
     if (!this.#request.isOverdue) {
-      // The delay may be ours: read pending input before treating this as a timeout.
+      // This server may have been too busy to read the answer. Allow one more turn before treating this as a timeout.
       this.#request.isOverdue = true
       this.#request.deadlineMs = time.nowMs + 1
       return
@@ -271,7 +277,8 @@ export class Sequencer implements TreeListener {
     const asked = Math.min(count, maxPerTurn)
     const askedMs = time.nowMs
     const least = [timers.knownClockTimeoutMs(), timers.clockTimeoutMs()] as const
-    // Only retries in the background back off. Entries must not wait for the timeouts of an earlier term.
+    // Use the backed-off timeout only for background retries during a clock outage. While entries are waiting for the
+    // answer, use the normal one, so that a backoff left from an earlier term does not delay them.
     const deadlineMs =
       untilMs ?? askedMs + (this.#clockAnswers ? clocks.expectedMs(...least) : clocks.timeoutMs(...least))
     const limitMs = deadlineMs - askedMs
@@ -323,7 +330,10 @@ export class Sequencer implements TreeListener {
     this.#append(Math.min(this.#readyCount, maxPerTurn), start)
   }
 
-  /** Entries that waited behind the skipped numbers become ready. */
+  /**
+   * Handles a `skip` entry, which closes gaps in publishers' sequence numbers. The entries that were queued behind
+   * those gaps can now be sequenced.
+   */
   #skipped(run: LogRun): void {
     const { log, queue } = this.needs
     for (const [publisher, upTo] of log.marksOf(run.pendingAt(0))) {

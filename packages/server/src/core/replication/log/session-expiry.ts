@@ -1,10 +1,12 @@
 /**
- * Expires idle publishers. Every server stores each session's last number for deduplication. Once a session has been
- * idle for the session lifetime, the root publishes an `expire` entry, and all servers remove it at the same log index.
+ * Expires idle publishers. Every server stores each session's last sequence number for deduplication. Once a session
+ * has been idle for the session lifetime, the root publishes an `expire` entry, and all servers remove it at the same
+ * log index.
  *
  * A connected but idle session does not expire: its server periodically lists it in a `keep` entry.
  *
- * While the table is nearly full, the sessions of its heaviest users last only as long as the log's retention.
+ * While the table of publishers is nearly full, users who have nearly used up their quota get a shorter session
+ * lifetime: the log's retention time.
  */
 import {
   type LogRun,
@@ -27,7 +29,7 @@ import { makesNumbersJump } from './publisher-numbers.js'
 const maxPerEntry = 1_000
 /** Publishers examined per scan, to keep the turn short. */
 const maxPerScan = 10_000
-/** Above this the session lifetime is halved, so that all publishers fit in a snapshot. */
+/** With more publishers than this, the session lifetime is halved, so that they all still fit in a snapshot. */
 const manyPublishers = 250_000
 const minShortLifetimeMs = 60_000
 const minScanIntervalMs = 50
@@ -57,7 +59,10 @@ export class SessionExpiry implements LogFollower, TreeListener {
   #scan: Iterator<PublisherMark> | undefined
   /** Until when our last `expire` entry counts as in flight. */
   #busyUntilMs = 0
-  /** Publishers whose entries went to a new parent before we had the root's log, and that log's end at the time. */
+  /**
+   * The publishers that had queued entries when this server attached to its parent, and the root's last log index at
+   * that time. They count as in use if we find their expiry while catching up to that index.
+   */
   #sentBeforeCatchUp: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
   constructor(private readonly needs: SessionExpiryNeeds) {}
@@ -132,7 +137,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
       const seen = this.#lastSeen(publisher)
       if (time.nowMs - seen.atMs < lifetimeMs / 3) continue
       silent.push(publisher)
-      // The next renewal is another third later, whether or not this entry is logged.
+      // Count the publisher as active now, so that it is not renewed again for another third of the lifetime, even if
+      // the `keep` entry has not been logged.
       seen.atMs = time.nowMs
     }
     for (let from = 0; from < silent.length; from += maxPerEntry)
@@ -165,8 +171,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
     }
     if (old.length === 0) return
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
-    // Raise the feature level if allowed. Below level 6 publishers expire too, but their numbers are remembered only in
-    // memory.
+    // Try to raise the feature level to 6, which persists the last sequence numbers of expired publishers. If that is
+    // not allowed, they still expire, but their numbers are remembered only in memory.
     this.needs.levelGate.open(levelSix)
     ownEntries.publishJson('expire', old, () => {
       this.#busyUntilMs = 0
@@ -197,9 +203,9 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   /**
-   * Whether an expired publisher is still in use: either a partition kept us from renewing it, or we resent entries
-   * that had been logged and expired meanwhile. Unless its number is restored, its entries would wait behind a gap
-   * forever.
+   * Whether a publisher that the log has expired is still in use here. That happens if a partition kept us from
+   * renewing it, or if we resent entries that were logged before it expired. Its sequence number must then be restored,
+   * or its entries would wait forever for the earlier numbers.
    */
   #isInUse(publisher: PublisherId): boolean {
     const { self, queue, host } = this.needs

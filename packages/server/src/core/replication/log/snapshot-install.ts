@@ -103,12 +103,13 @@ export class SnapshotInstall implements TreeListener {
     const truncated = truncation.truncateTo(common)
     const droppedBefore = log.baseline().marks
     const active = this.#activePublisherNumbers()
-    // Entries that we dropped from the common prefix are not lost, even if their publisher has expired since.
+    // Entries that our log has already dropped are lost only if the two logs diverge before our oldest entry. Otherwise
+    // the new log had them too, even if it has since expired their publisher.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
     const branch = lineage.length <= maxOriginTerms ? { after: common, lineage } : undefined
-    // If our dropped entries are all in the new log, a publisher's number can be missing there only because it has
-    // expired.
+    // If no entries are lost, the new log can lack a publisher's sequence number only because the publisher has
+    // expired. The `skip` entry is then marked as restoring numbers, so that it reports no loss.
     const origin = common < log.base ? branch : restoring
     const republish = host.tables.beforeSnapshot()
     const commonWithRoot = Math.max(common, this.#common)
@@ -128,8 +129,8 @@ export class SnapshotInstall implements TreeListener {
   }
 
   /**
-   * The last numbers of the publishers that are local or have queued entries. If the new log expired them while this
-   * server was away and could not publish `keep`, they continue from these numbers.
+   * The last sequence numbers of the publishers that are connected here or have queued entries. The cluster may have
+   * expired them while this server was disconnected and could not renew them. They then continue from these numbers.
    */
   #activePublisherNumbers(): Map<PublisherId, number> {
     const { self, log, host, queue } = this.needs
@@ -148,8 +149,9 @@ export class SnapshotInstall implements TreeListener {
   }
 
   /**
-   * Publishes a `skip` entry for the numbers that this server has dropped and the new log never had, after a partition
-   * longer than the retention. The gap cannot be filled. The skip notifies subscribers, and unblocks the later entries.
+   * After a partition longer than the retention, this server may have dropped entries that the new log never had, and
+   * so cannot resend them. Publishes a `skip` entry for their sequence numbers, which tells subscribers of the gap and
+   * lets the publishers' later entries be logged.
    */
   #skipLostEntries(
     dropped: ReadonlyMap<PublisherId, number>,
@@ -161,7 +163,7 @@ export class SnapshotInstall implements TreeListener {
     const loggedOf = (publisher: PublisherId): number =>
       log.lastNumber(publisher) || this.needs.host.expiredPublishers.duplicatesUpTo(publisher)
     const lost = [...dropped].filter(([publisher, last]) => last > loggedOf(publisher))
-    // An active publisher's last number is at least that of its dropped entries, so it takes precedence.
+    // For a publisher in both maps, use the number from `active`, which is never the lower one.
     ownEntries.skip([...new Map([...dropped, ...active])].filter(isAhead), origin)
     if (lost.length === 0) return
     const count = lost.reduce((sum, [publisher, last]) => sum + last - loggedOf(publisher), 0)

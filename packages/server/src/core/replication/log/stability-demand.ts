@@ -23,7 +23,7 @@ export class StabilityDemand implements LogFollower {
     this.#isPending = true
   }
 
-  /** Called when the entries are sent to the parent. */
+  /** Returns whether a client is waiting for the entries that are being sent to the parent, and clears that flag. */
   takePending(): boolean {
     const isPending = this.#isPending
     this.#isPending = false

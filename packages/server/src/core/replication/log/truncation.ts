@@ -35,8 +35,9 @@ export class Truncation implements TreeListener {
   }
 
   /**
-   * Lets the host adjust conditional publishes before they are requeued. Only an operator's promotion can truncate
-   * entries whose clients may already know the outcome.
+   * Lets the broker adjust truncated compare-and-set publishes before they are queued again. That is needed only after
+   * an operator has forced a new root, since no other truncation removes entries whose outcome clients may already
+   * know.
    */
   #withOutcomes(removed: readonly LogRun[], isAnyCommitted: boolean): readonly LogRun[] {
     const { host, promotedTerm } = this.needs
@@ -59,11 +60,11 @@ export class Truncation implements TreeListener {
    * @param by the log entries with the same sequence numbers
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
-    // A no-op entry in their place means that the client has withdrawn the messages, and knows that their outcome is
-    // unknown (decision 0034).
+    // If the new log has no-ops under these numbers, the client has withdrawn the messages. It does not rely on their
+    // delivery, so they do not count as lost (decision 0034).
     if (by.kind === 'barrier') return 0
     let count = 0
-    // Nothing is lost either when the no-op entry of a withdrawn message is replaced by that message.
+    // The reverse case is no loss either: our log had the no-op, and the new log has the withdrawn message.
     for (const run of waiting)
       for (let k = 0; run.hadPlace && run.kind !== 'barrier' && k < run.count; k++)
         if (!isSame(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++

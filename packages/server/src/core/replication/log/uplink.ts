@@ -103,13 +103,13 @@ export class Uplink implements TreeListener {
   held(batch: number): void {
     while (this.#unconfirmed.length > 0 && this.#unconfirmed[0]!.batch <= batch) {
       const { own } = this.#unconfirmed.shift()!
-      // In strict mode only a commit is acknowledged.
+      // In strict mode, publishers get no acknowledgement until their entries are committed.
       if (this.needs.options.strict === undefined)
         for (const range of own) this.needs.host.publishers.held(range)
     }
   }
 
-  /** Resends entries that a LOG truncated and did not restore. */
+  /** Resends truncated entries towards the root, except those that have reappeared in the log and so left the queue. */
   again(runs: readonly EntryRun[]): void {
     const { queue } = this.needs
     for (const { publisher, firstN, lastN } of runs)
@@ -156,7 +156,8 @@ export class Uplink implements TreeListener {
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
     if (parent === undefined || this.#fresh.length === 0 || this.needs.quarantine.isOn) return
-    // Leave them in the queue, which is bounded; the socket buffer would hold a second, unbounded copy.
+    // While the parent's socket is blocked, leave the entries in the outbound queue, which is bounded. Sending would
+    // put a second copy in the socket's buffer, which is not.
     if (links.get(parent)?.blockedSinceMs !== undefined) return
     if (!levelGuard.parentCanRead(this.#fresh)) return
     const prompt = demand.takePending()

@@ -49,7 +49,7 @@ export class WallClock {
     }
   }
 
-  /** Hybrid time, in Unix milliseconds. */
+  /** The time that a root uses for timestamps while no clock server answers, in Unix milliseconds. */
   get hybridMs(): number {
     return this.needs.time.nowMs + this.#hybridMs
   }
@@ -60,12 +60,13 @@ export class WallClock {
     this.#machineMs = unixMs - this.needs.time.nowMs
     const byMs = this.#machineMs - before
     if (byMs > 0) {
-      // If the wall clock was behind, it may have been corrected; otherwise the machine was suspended while log time
-      // advanced.
+      // The wall clock has jumped forward. If it was behind hybrid time, the jump may be a correction, so advance
+      // hybrid time no further than the new reading. Otherwise assume that the machine was suspended, and advance by
+      // the whole jump.
       if (this.#hybridMs > before) this.#hybridMs = Math.max(this.#hybridMs, this.#machineMs)
       else this.#hybridMs += byMs
     }
-    // After a suspend, our estimate of log time would be stale.
+    // Discard the estimate of the log's current time. It relies on the monotonic clock, which stops during a suspend.
     this.#logMs = undefined
     this.#probe = undefined
     if (Math.abs(byMs) >= jumpThresholdMs) this.needs.outbox.report({ event: 'calendar-jumped', byMs })
@@ -73,8 +74,9 @@ export class WallClock {
   }
 
   /**
-   * Updates log time from the timestamps that the clock has granted. A grant that directly follows the log's last
-   * timestamp may not reflect the clock's own time, so it leaves hybrid time unchanged.
+   * Sets log time and hybrid time from the timestamps that the clock server has granted. Hybrid time is left unchanged
+   * if the grant directly follows the log's last timestamp, since the clock may then be behind and merely counting on
+   * from there.
    */
   granted(start: Timestamp): void {
     this.#logMs = unixMsOfTimestamp(start) - this.needs.time.nowMs

@@ -30,8 +30,8 @@ const failAtBytes = 536_870_912
  */
 const maxWriteDelayMs = 50
 /**
- * The write delay while a child's receipt is pending, in milliseconds. Less than the time that a receipt waits for a
- * LOG.
+ * The write delay in milliseconds while a child awaits confirmation that its entries are stored. It is below
+ * `receiptDelayMs`, so that the confirmation can still be piggybacked on a LOG message.
  */
 const receiptMs = 10
 /** How long a new commit index waits to be written together with another change, in milliseconds. */
@@ -63,7 +63,7 @@ export class Persistence implements LogFollower {
   #inFlight: ChangeInFlight[] = []
   #inFlightBytes = 0
   readonly #logStore: LogStore | undefined
-  /** Stored changes that the log store does not reflect yet. */
+  /** Changes that are durable, but whose entries cannot be read from the log store until its next checkpoint. */
   readonly #awaitingCheckpoint: ChangeInFlight[] = []
   #waiting: { number: number; readonly callback: () => void }[] = []
   /** When the pending changes are due to be written, or undefined if there are none. */
@@ -142,8 +142,8 @@ export class Persistence implements LogFollower {
     }
     queue.journal = this.#journal
     for (const run of state?.queue ?? []) {
-      // An entry is stored in both the log and the queue only after a torn write, which the shell rules out. The log
-      // wins.
+      // Defensively remove queued entries that are also in the log. Only a torn write could cause that, and writes are
+      // atomic.
       const inLog = run.countUpTo(log.lastNumber(run.publisher))
       if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
       if (inLog < run.count) queue.restored(run.slice(inLog))
@@ -206,7 +206,8 @@ export class Persistence implements LogFollower {
     this.#end = base.index
     this.#isTruncated = false
     this.#drop = undefined
-    // Nothing that was stored of the old log counts for the new one; the baseline itself is about to be written.
+    // Nothing of the new log is on disk yet, not even its snapshot. Writes of the old log, whether complete or in
+    // flight, must not count as progress.
     this.#storedIndex = 0
     for (const change of this.#inFlight) change.last = 0
     this.#awaitingCheckpoint.length = 0
@@ -236,7 +237,8 @@ export class Persistence implements LogFollower {
   collect(): void {
     if (!this.isOn || this.#failure !== undefined) return
     const { time, role, log } = this.needs
-    // A root commits no entry before its own disk has it. A leaving server cannot defer the write.
+    // Write at once if this server is shutting down, or is a root with new entries, which it cannot commit until they
+    // are on its disk.
     const isAwaited = role.isLeaving || (role.isRoot && log.last > this.#end)
     if (isAwaited || time.nowMs >= (this.#dueMs ?? Infinity)) this.#store()
     else if (this.#dueMs === undefined && this.#hasChanged()) this.#dueMs = time.nowMs + maxWriteDelayMs

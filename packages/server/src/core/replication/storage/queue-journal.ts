@@ -15,7 +15,10 @@ export class QueueJournal {
     put(run, this.#queued, this.#unqueued)
   }
 
-  /** Other entries take the numbers of removed ones, so the two changes must not cancel out. */
+  /**
+   * Records entries that replace removed ones under the same sequence numbers. Unlike in `added`, the removal and the
+   * addition do not cancel out, because the contents differ.
+   */
   replaced(run: EntryRun): void {
     this.#queued.add(run)
   }

@@ -46,7 +46,7 @@ export class Arbiter {
    * was made.
    */
   shown: { readonly record: ClusterRecord | undefined } | undefined
-  /** Why the record cannot be changed. */
+  /** Why the cluster record at the clock cannot be updated at present, or undefined if no problem is known. */
   trouble: string | undefined
   /** At the last answer, the clock had an older record than this server has seen. */
   isRolledBack = false
@@ -116,7 +116,8 @@ export class Arbiter {
       this.isRolledBack = record?.cluster === this.#hashedKey && isOlder(record, request.known)
       if (this.isRolledBack) return this.#fence(record!)
     }
-    // A child follows its parent's record. A root or orphan learns from the clock, even from a late answer.
+    // A server with a parent gets the cluster record from that parent. Any other adopts the clock's, even if the
+    // request has already timed out.
     if (role.parentLink === undefined && record?.cluster === this.#hashedKey) this.#learn(record)
   }
 
@@ -134,7 +135,10 @@ export class Arbiter {
     if (term > this.state.term) this.needs.persistence.strict = { ...this.state, term }
   }
 
-  /** Another server of the cluster has seen this version, so the clock must have it too. */
+  /**
+   * Notes that another server has seen this version of the cluster record. If the clock later returns an older one, it
+   * has been rolled back.
+   */
   heardOf(version: number): void {
     if (this.state.version > 0 && version > this.state.version)
       this.needs.persistence.strict = { ...this.state, version }
@@ -156,7 +160,8 @@ export class Arbiter {
     if (record.version < this.state.version || (record.version <= version && record.term <= term)) return
     this.record = record
     this.needs.persistence.strict = { ...this.state, version: record.version }
-    // A term granted to this server is followed only once the server has begun it.
+    // Adopt the record's term, unless it was granted to this server. That term is adopted only when this server becomes
+    // its root.
     if (record.root.id !== this.needs.self.id || isFence(record)) this.follow(record.term)
   }
 
@@ -193,7 +198,8 @@ export class Arbiter {
     this.#request = { nonce, askedMs, deadlineMs, isWrite: write !== undefined, known: this.state }
     const { current: clock, isSilent: anew } = this.#clocks
     const send = (): void => outbox.push({ type: 'ask-record', clock, nonce, write, anew })
-    // A record whose key is lost in a crash could never be changed.
+    // Before creating the cluster record, store its key on disk. If a crash lost the key, the record could never be
+    // updated.
     if (write?.ifVersion === 0) persistence.onceStored(send)
     else send()
   }

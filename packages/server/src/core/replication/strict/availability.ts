@@ -1,6 +1,7 @@
 /**
- * Whether a strict server serves clients. Without a committing root it stops at the heartbeat timeout, so that they
- * move to a server that has one. The root or orphan at the top decides for its subtree.
+ * Decides whether a server in strict mode serves clients. If it has had no root that can commit for the heartbeat
+ * timeout, it stops serving them, so that they move to another server. A server without a parent makes this decision
+ * for its whole subtree.
  */
 import type { Service } from '@jwp/protocol/internal'
 import type { TreeParts } from '../parts.js'
@@ -47,7 +48,8 @@ export class Availability {
     this.#lostHeardMs = undefined
     if (why === undefined) return this.follow('on', undefined)
     if (this.#pausesAtMs === undefined) {
-      // A silent neighbour is noticed only at the timeout, and replacing it takes a few round trips.
+      // If the neighbour was lost through silence, the heartbeat timeout has already passed. Still allow a few round
+      // trips to replace it before refusing logins.
       const leastMs = time.nowMs + Math.max(heartbeatEveryMs, timers.pollMinMs())
       this.#pausesAtMs = Math.max(sinceMs + silenceLimitMs, leastMs)
       this.#hasReachedServer = false
@@ -74,7 +76,8 @@ export class Availability {
       if (this.#reported.size > 0) outbox.report({ event: 'committing' })
       this.#reported.clear()
     } else if (why !== undefined && !this.#reported.has(why) && this.#reported.size < maxReported) {
-      // The root or orphan at the top of this subtree reports any further reasons.
+      // A server with a parent logs only the first reason for an outage. The server at the top of its subtree logs any
+      // later ones.
       if (this.needs.role.parentLink !== undefined && !wasOn) return
       this.#reported.add(why)
       outbox.report({ event: 'not-committing', info: why })

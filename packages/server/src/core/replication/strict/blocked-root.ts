@@ -1,9 +1,9 @@
 /**
  * A root that can neither commit nor repair its in-sync set steps down, like a Raft leader without a quorum. Its
- * children may reach the clock or the servers that it cannot, but they elect a successor only as orphans.
+ * children may be able to reach the clock or the missing servers, but hold no election while they still have a parent.
  *
- * If the clock has failed for all servers, there can be no successor. The former root then resumes its term once its
- * members are back. That is safe, because to every other server it is a root that was unreachable for a while.
+ * If no server can reach the clock, no successor can be elected. The former root then resumes its term once its in-sync
+ * members are back. That is safe, because to the other servers it looks like a root that was unreachable for a while.
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
 import type { LogParts } from '../log/parts.js'
@@ -67,8 +67,8 @@ export class BlockedRoot {
   }
 
   /**
-   * Whether requests to the clock fail. A missing or foreign record does not count, since it would stop a successor
-   * too.
+   * Whether requests to the clock fail. An answer with no cluster record, or another cluster's, does not count: any
+   * other root would get the same answer, so stepping down would not help.
    */
   get #hasNoClock(): boolean {
     const { trouble, shown } = this.needs.arbiter

@@ -1,7 +1,7 @@
 /**
- * The root's in-sync set. Every server that the record may list has every committed entry, and so can take over. The
- * root therefore waits for a member's acknowledgements from the request to add it until the clock has recorded its
- * removal.
+ * Maintains the in-sync set (the members) that the clock records in strict mode. Any recorded member may become root,
+ * so it must have every committed entry. Commits therefore need a server's acknowledgement from the moment that the
+ * root asks the clock to add it, until the clock confirms its removal.
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
@@ -96,7 +96,10 @@ export class MemberSet {
     return this.whyStalled === undefined ? checkEveryMs : this.needs.options.timing.heartbeatEveryMs
   }
 
-  /** Absent members are dropped at once, if enough others are there. */
+  /**
+   * The member list to record: this server and its in-sync children. If those are fewer than `minInSync`, the absent
+   * members stay on the list too.
+   */
   #wanted(): MemberId[] {
     const { inSync, arbiter, minInSync } = this.needs
     const present = [arbiter.member, ...inSync.members()]

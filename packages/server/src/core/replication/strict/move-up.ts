@@ -90,7 +90,10 @@ export class MoveUp implements LinkOwner {
     )
   }
 
-  /** The probe interval is random, so one server usually takes a free slot before the others leave their parents. */
+  /**
+   * Schedules the next poll of the root. Unless it is urgent, the delay is random, so that several servers seldom leave
+   * their parents for the same free slot.
+   */
   #schedule(): void {
     const { time, timers, options } = this.needs
     this.#nextPollMs = this.#isUrgent

@@ -1,7 +1,9 @@
 /**
- * Checks whether the other servers can commit without this one. It asks each for its status, because the record still
- * lists a member that has just stalled or begun to drain. A server is draining before its final check begins, so of two
- * concurrent drains at least one sees the other.
+ * Checks whether the other servers can commit without this one, before it is drained or stopped. It asks each for its
+ * status, because the recorded in-sync set may still list a server that has just stalled or begun to drain.
+ *
+ * A server marks itself as draining before its final check. So if two drain at once, at least one of them notices the
+ * other.
  */
 import type { Address, LinkId, ServerId, ServerMessage, ServerStatus } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
@@ -136,7 +138,8 @@ export class QuorumCheck implements LinkOwner {
     if (status.id === root?.id) return undefined
     if (status.role === 'root' || status.ancestry.at(-1)?.id !== (root ?? self).id)
       return 'follows another root'
-    // A drain may begin while the others still have to move or catch up.
+    // Before this server's drain has begun, the other server need not be in sync yet: it can attach to the root and
+    // catch up during the drain.
     if (root === undefined || !role.isDrainRequested) return undefined
     // If the root has no free child slot, count a deeper server as ready: it can take this server's slot only after
     // this one has stopped.

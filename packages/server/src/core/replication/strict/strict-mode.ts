@@ -50,7 +50,8 @@ export class StrictMode implements TreeListener {
     this.blockedRoot = new BlockedRoot({ ...needs, arbiter: this.arbiter, members: this.members })
     this.moveUp = new MoveUp(needs)
     this.quorumCheck = new QuorumCheck({ ...needs, rootHasFreeSlot: () => this.#above?.hasFreeSlot === true })
-    // Older releases would ignore the mode, so they must neither accept this server nor open its folder.
+    // Require the feature level of strict mode. Older releases would ignore the mode, and this keeps them from
+    // accepting this server or opening its data folder.
     needs.clusterLevel.saw(strictLevel)
   }
 
@@ -159,9 +160,9 @@ export class StrictMode implements TreeListener {
   }
 
   /**
-   * Only a change of the record can replace the root or one of its children. The clock is asked now, because the
-   * root's last read may be seconds old.
-   * @param done gets what would prevent that change
+   * Checks that the cluster record at the clock can be updated, which replacing the root or one of its children
+   * requires. It asks the clock afresh, because the root's last read may be seconds old.
+   * @param done gets the reason if the record cannot be updated
    */
   #checkRecord(done: (trouble: string | undefined) => void): void {
     const { role, deadpool } = this.needs
@@ -217,8 +218,8 @@ export class StrictMode implements TreeListener {
     if (warning !== undefined && this.#warned === undefined)
       outbox.report({ event: 'warning', info: `a failure would now stop the cluster: ${warning}` })
     this.#warned = warning
-    // Release the children: a member can take over only as an orphan, and they may reach a root that this server
-    // cannot.
+    // This server has found no root in time, so disconnect its children. They may reach a root that it cannot, or
+    // become root themselves, which they try only without a parent.
     if (role.isOrphan && (service === 'off' || (service === 'paused' && !this.takeover.mayClaim)))
       for (const child of [...children.all()]) children.drop(child, 'this server has no root')
   }

@@ -1,6 +1,7 @@
 /**
- * How a strict server becomes root: by writing the next term into the record. The clock's compare-and-set makes that
- * safe at any time. The poll only decides who asks first, and keeps a member from deposing a root in vain.
+ * In strict mode, a server becomes root by writing the next term into the cluster record at the clock. The write is a
+ * compare-and-set, so it is safe at any time. Polling the other servers beforehand only decides which one tries first,
+ * and avoids replacing a root needlessly.
  */
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
@@ -10,7 +11,10 @@ import type { Candidate } from '../tree/parent-poll.js'
 import { isBetterPosition } from '../tree/position.js'
 import type { Arbiter } from './arbiter.js'
 
-/** Added to the term and version of a lost record, since an absent server may have seen higher ones. */
+/**
+ * Added to the term and version when a lost cluster record is recreated, since an unreachable server may have seen
+ * higher values than this one.
+ */
 const lostRecordGap = 100_000
 
 export interface TakeoverNeeds extends LogParts {
@@ -166,8 +170,8 @@ export class Takeover {
     if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
     const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
     const reached = this.#countReached(orphans)
-    // A record with fewer than `minInSync` members lowers the requirement: no root commits then, and the members may
-    // not know the servers that wait for a root.
+    // A new root normally has to reach `minInSync` servers. If the record lists fewer members, that number is enough.
+    // No root can be committing then, and further servers that are waiting to join may be unknown to the members.
     this.#reachesTooFew = reached < Math.min(minInSync, record.members.length)
     const better = orphans.find((position) => position.mayClaim === true && isBetterPosition(position, own))
     if (better !== undefined) return `${serverNameOf(better.id)} has a better position`
@@ -176,7 +180,8 @@ export class Takeover {
   }
 
   /**
-   * Of another orphan's subtree, only the servers that have answered count: a member needs its own link to the root.
+   * Counts our own subtree and the servers that have answered the poll. Their descendants count only if they have
+   * answered too, because an in-sync member needs a direct link to the root.
    * @param answers each has the position of the orphan at the top of the answering server's subtree
    */
   #countReached(answers: readonly Position[]): number {
@@ -185,7 +190,10 @@ export class Takeover {
     return [...counts.values()].reduce((sum, count) => sum + count, this.needs.children.treeSize())
   }
 
-  /** Why this server, whose data folder has never belonged to a strict cluster, may not found one. */
+  /**
+   * Why this server may not create a new strict cluster, or undefined if it may. Called only if its data folder has
+   * never belonged to one.
+   */
   #whyNotFound(
     candidates: readonly Candidate[],
     own: Position,
@@ -197,7 +205,8 @@ export class Takeover {
     if (shown.record !== undefined) return this.#whyNotReplace(shown.record)
     if (ofPeers !== undefined) return ofPeers.is === 'wait' ? ofPeers.why : undefined
     if (log.last === 0 && options.remote !== undefined) return 'waiting for the server to join (-rp)'
-    // Only the longest log of a default-mode cluster has everything that it committed.
+    // When an existing cluster switches to strict mode, only its longest log is sure to have all committed entries. So
+    // wait for every known server, and defer to any with a better log.
     for (const { key, answer } of candidates) {
       if (answer.is === 'useless' && answer.why === 'cycle') continue
       if (answer.is !== 'orphan')
@@ -220,7 +229,8 @@ export class Takeover {
   }
 
   /**
-   * Adds the record's root to the contacts. The record has no secrets, so this helps only where the servers share one.
+   * Adds the root named in the cluster record to the servers to poll. The record does not include that root's secret,
+   * so this helps only if we already know the secret or share it.
    */
   #meetRecordedRoot(): void {
     const { arbiter, deadpool, self, options, log } = this.needs

@@ -43,7 +43,10 @@ export class AloneCheck implements TreeListener, LinkOwner {
     this.#endProbe()
   }
 
-  /** After the last child is lost, only refused connections prove that no other server is left. */
+  /**
+   * When a root loses its last child, dials all known servers. Only if every connection is refused is it certain that
+   * none of them is running.
+   */
   childLost(): void {
     const { role, children, time, deadpool, links } = this.needs
     if (!role.isRoot || children.count > 0) return

@@ -1,7 +1,10 @@
 /**
- * Hands over the children of a draining server. They move to its parent, once that knows not to redirect them back. A
- * draining root steps down: its children elect a successor as if it had failed, and it joins the new root. It keeps its
- * log and queue throughout, so correctness does not depend on timing. A root that may have been replaced does the same.
+ * Moves the children of a draining server to its parent, once the parent knows of the drain and will not redirect them
+ * back.
+ *
+ * A draining root steps down instead: its children elect a successor as if it had failed, and it joins the new root. It
+ * keeps its log and queue throughout, so correctness does not depend on timing. A root also steps down this way if it
+ * has stalled for so long that it may have been replaced.
  */
 import type { InSyncChildren } from '../log/in-sync-children.js'
 import type { Truncation } from '../log/truncation.js'
@@ -36,10 +39,14 @@ export class ChildHandover {
     else if (!role.isRoot && membership.hasToldOfDraining) this.#releaseChildren(deadpool.path[0]?.address)
   }
 
-  /** Prefers a fully committed log, so that nothing is truncated. A busy root may never have one. */
+  /**
+   * Steps down once the whole log is committed, so that nothing has to be truncated. A busy root may never reach that
+   * state, so it waits for at most `leaveWaitMs`.
+   */
   #stepDownSoon(): void {
     const { time, options, log, commit, role, inSync, persistence } = this.needs
-    // A stalled root commits nothing more. A successor helps only if its disk is ahead of this one.
+    // A root with a stalled disk cannot commit, so do not wait for that. Step down once a successor has the whole log,
+    // or has stored more of it than this server.
     if (role.isDiskStalled) {
       if (inSync.hasSuccessorAt(Math.min(log.last, persistence.storedIndex + 1))) this.stepDown()
       return
@@ -51,9 +58,9 @@ export class ChildHandover {
   }
 
   /**
-   * Steps down because this child has timed us out during a long stall, and may be taking over. Keeping the other
-   * children would create two diverging logs. The uncommitted entries return to the queue, so that the heirs win the
-   * election.
+   * Steps down because this root has stalled for so long that this child has disconnected, and may be becoming root.
+   * Keeping the other children would create two diverging logs. Our uncommitted entries move back to the queue, so that
+   * we do not win the election with a longer log.
    */
   yieldTo(child: Child, why: string): void {
     const { children, truncation, commit } = this.needs

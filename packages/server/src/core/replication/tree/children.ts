@@ -42,8 +42,8 @@ export class Children {
   }
 
   /**
-   * Whether this server has reached its limit of children. The limit is ignored while all of them are draining, because
-   * a join could not be redirected.
+   * Whether this server has reached its limit of children. The limit is ignored while all children are draining,
+   * because none of them could accept a server that we redirect.
    */
   get isFull(): boolean {
     return (
@@ -80,8 +80,8 @@ export class Children {
   }
 
   /**
-   * Whether the disks of all children have stalled. False while a child has descendants, since they are about to move
-   * here.
+   * Whether the disks of all children have stalled. False while a child has descendants: a stalled child hands them
+   * over to this server, and their disks may work.
    */
   get areAllDisksStalled(): boolean {
     for (const child of this.#children.values()) {
@@ -126,7 +126,10 @@ export class Children {
     return sample
   }
 
-  /** Picks the redirect target when we are full. The join counts at once, or a burst would all go to one child. */
+  /**
+   * Picks the child with the smallest subtree, to which a joining server is redirected when we are full. That subtree's
+   * size is incremented at once, or a burst of joins would all go to the same child.
+   */
   sendOneMoreBelow(): Child | undefined {
     let least: Child | undefined
     for (const child of this.#children.values()) {

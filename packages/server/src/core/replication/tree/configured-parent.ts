@@ -43,7 +43,8 @@ export class ConfiguredParent {
     this.connected()
     this.#silentSinceMs = undefined
     this.#isLost = false
-    // A name conflict is temporary: the name is freed within the heartbeat timeout, or else this server stops.
+    // Keep waiting for a parent that reports our name as taken. Either the name is freed within the heartbeat timeout,
+    // or this server stops.
     this.#cannotAcceptUs = answer.is === 'orphan' || (answer.is === 'useless' && answer.why !== 'taken')
   }
 
@@ -51,7 +52,7 @@ export class ConfiguredParent {
   isStillExpected(): boolean {
     const { time, options, timers } = this.needs
     if (this.#acceptedMs === undefined || this.#cannotAcceptUs || this.#isLost) return false
-    // Tolerates occasional packet loss.
+    // Any recently accepted connection counts, so that an attempt that fails through packet loss does not end the wait.
     return time.nowMs - this.#acceptedMs <= options.timing.freshAloneMs + timers.graceMs()
   }
 

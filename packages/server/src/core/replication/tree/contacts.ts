@@ -1,9 +1,10 @@
 /**
- * Known servers, newest first: the fallback when ancestors and heirs fail. Persisted across restarts.
+ * The known servers, newest first, persisted across restarts. They are the fallback when neither an ancestor nor a
+ * successor of the root can be reached.
  *
- * Servers change addresses and secrets, and stale ones survive in other servers' contacts. So first-hand information
- * (the server is in our tree, or contacted us) replaces an existing contact, while second-hand information is added and
- * replaces only a rejected secret.
+ * Servers change their addresses and secrets, and other servers may still pass on the old ones. So only first-hand
+ * information (the server is in our tree, or contacted us) replaces an existing contact. Second-hand information is
+ * added beside it, unless the existing contact's secret has been rejected.
  */
 import type { Address } from '@jwp/protocol'
 import { isLoopbackHost, maxContacts, sameEndpoint } from '@jwp/protocol'

@@ -1,9 +1,10 @@
 /**
- * Evaluates a finished poll: an orphan defers to one with a better position, takes over, or keeps polling.
+ * Decides what a server without a parent does after polling the others: defer to one with a better log position, become
+ * root, or poll again.
  *
- * Taking over on stale or partial answers would briefly yield two roots. So an heir (an in-sync child of the lost root)
- * takes over only when every heir has answered or is dead and no server is connected but silent. Other orphans wait for
- * a grace period that outlasts any such takeover.
+ * Acting on stale or partial answers would briefly yield two roots. So an heir (an in-sync child of the lost root)
+ * becomes root only when every other heir has answered or is dead, and no server that accepted its connection has yet
+ * to answer. Other servers wait for a grace period, which is long enough for an heir to go first.
  */
 import type { Position } from '@jwp/protocol'
 import { isBetterPosition } from './position.js'
@@ -21,9 +22,12 @@ export interface ElectionFacts {
   /** How long we have been an orphan. */
   readonly ageMs: number
   readonly graceMs: number
-  /** Extra delay for a server with an empty log. */
+  /** How much longer a server with an empty log waits before becoming root. */
   readonly freshAloneMs: number
-  /** A parent is configured, this server has never been in a tree, and a server is at that address. */
+  /**
+   * This server has never been in a tree and its configured parent is running, so it should wait for that parent
+   * instead of becoming root.
+   */
   readonly isExpectedElsewhere: boolean
 }
 

@@ -6,14 +6,15 @@ import type { TreeParts } from '../parts.js'
 export class Founding {
   constructor(private readonly needs: TreeParts) {}
 
-  /** @param granted strict mode: the term in the clock's record */
+  /** Begins a new term as root. @param granted in strict mode, the term number that the clock has granted */
   found(how: BecameRoot, granted?: number): void {
     const { self, time, role, terms, log, treeListeners, outbox } = this.needs
     const number = granted ?? terms.next()
     terms.saw(number)
     const term = epoch(number, self.id)
     role.found(term, time.nowMs)
-    // The marker forces truncation of every stale tail: no other server has this epoch at this index.
+    // Begin the term with an empty marker entry. It conflicts with whatever other servers have at this index, which
+    // makes them truncate their stale entries.
     const marker = { publisher: noPublisher, n: 0, kind: 'marker', body: new Uint8Array(0) } as const
     log.append(LogRun.of({ ...marker, epoch: term, timestamp: log.lastTimestamp + 1 }))
     treeListeners.becameRoot(how)

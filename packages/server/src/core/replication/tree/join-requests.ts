@@ -1,10 +1,12 @@
 /**
  * Handles join and merge requests.
  *
- * Only the root grants them. Other servers forward a CHECK hop by hop, and a hop that is the requester answers `cycle`.
- * This prevents cycles: a check passes a server only while it is attached, and an orphan or a merging root refuses, so
- * "my check passed X before X sent its own" cannot hold all the way around a cycle. (Refusing at orphans alone is not
- * enough: 4 to 5% of single crashes then form a cycle.)
+ * Only the root grants them, which prevents cycles. Other servers forward a CHECK towards it, hop by hop. The check is
+ * refused if it reaches the requester itself, an orphan, or a root that is merging. So a check can pass a server only
+ * before that server asks to join elsewhere. For concurrent joins to form a cycle, each request would have to be
+ * earlier than the next, all the way around, which is impossible.
+ *
+ * It is not enough for orphans to refuse direct requests: 4 to 5% of single crashes then form a cycle.
  */
 import {
   type Address,
@@ -78,8 +80,8 @@ export class JoinRequests {
     const mismatch = modeMismatch(self.address.name, strict?.join, message.name, message.strict)
     if (mismatch !== undefined) return this.#deny(link, message, mismatch)
     strict?.sawTerm(message.strict!.term)
-    // Remember the requester, which may never have been in the tree: a member takes over only if it reaches enough
-    // servers.
+    // In strict mode, this server may become root only if it can reach enough others. Add the requester to the servers
+    // to poll, since it may be new and otherwise unknown.
     if (strict?.join.cluster !== undefined && role.isOrphan) deadpool.heardOf([addressOf(message)])
     const decision = this.#decideLocally(message)
     if (decision !== undefined) return this.#respond(link, message, decision)
@@ -161,8 +163,9 @@ export class JoinRequests {
     const { merging, log, origins, host, strict } = this.needs
     if (merging.isMerging) return refuse('busy')
     const ranked = { ...requester, origin: originIn(requester) }
-    // As our child, an orphan of an older cluster would have its log replaced by ours. In strict mode, its log
-    // can only be an uncommitted first term that the founder lost in a crash.
+    // Refuse an orphan whose log is unrelated to ours and older, since joining would replace that log with ours. Strict
+    // mode needs no such protection: there, an unrelated log can only hold an uncommitted first term, which the first
+    // root lost in a crash.
     if (strict === undefined && !requester.root && origins.senior(ranked) === 'they') return refuse('senior')
     if (requester.root && merging.weAreJuniorTo(ranked)) {
       const ranksByLength = requester.origin === undefined && origins.senior(ranked) === 'they'
@@ -180,7 +183,7 @@ export class JoinRequests {
     // A requester with a duplicate name must not replace the contact of the name's live owner.
     if (decision.ok || decision.refusal.why !== 'taken') deadpool.renewed(addressOf(message))
     const isRestored = decision.ok
-      ? // This server may have just joined and not have the log yet.
+      ? // Compare with the root's log, since this server may have just joined and not have it yet.
         restoredApart(decision.rootLineage, message.lineage) !== undefined
       : decision.refusal.why === 'restored'
     if (isRestored) this.#refusePermanently(link, addressOf(message))
@@ -200,8 +203,9 @@ export class JoinRequests {
   }
 
   /**
-   * Strict mode: whether we lag behind the requester's base, so that our snapshot would remove committed entries from a
-   * possible member.
+   * In strict mode: whether our log ends before the oldest entry that the requester still holds. Accepting it would
+   * replace its log with our older snapshot, and so remove committed entries from a server that may be in the in-sync
+   * set.
    */
   #wouldRewind({ strict, base, lineage }: Authenticate, rootLineage: Lineage): boolean {
     return strict !== undefined && this.needs.logEnd() < Math.min(base, commonPrefix(rootLineage, lineage))
@@ -309,8 +313,9 @@ export class JoinRequests {
   }
 
   /**
-   * A server configured to join us prints the error and exits. A root would print nothing, so it gets a version
-   * mismatch, which it logs before backing off.
+   * Rejects a join with an error, which a server configured to join us prints before it exits. A root that asks to
+   * merge would not log a plain error. It is therefore sent one in the form of a version mismatch, which it logs before
+   * backing off.
    */
   #deny(link: LinkId, { root }: Authenticate, info: string): void {
     const { links } = this.needs
@@ -365,8 +370,9 @@ function outranks(requester: Authenticate, rootLineage: Lineage): boolean {
 }
 
 /**
- * The requester has dropped history that this tree never had. As our child it would lose that, and its retained entries
- * would wait behind the gap. Instead it becomes a root, and its longer log wins the merge.
+ * Whether the requester has a longer log, and has already dropped entries that this tree never had. As our child it
+ * could not resend those, and its later entries would wait behind the gap. It is refused instead, so that it becomes a
+ * root and its longer log wins the merge.
  */
 function holdsMoreThan(rootLineage: Lineage, { root, lineage, base, length }: Authenticate): boolean {
   return !root && commonPrefix(rootLineage, lineage) < base && lineageEnd(rootLineage) < length

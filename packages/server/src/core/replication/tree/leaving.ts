@@ -52,11 +52,15 @@ export class Leaving {
   nextDeadlineMs(): number | undefined {
     const { shutdown } = this.needs.host
     if (this.#deadlineMs === undefined) return undefined
-    // The server does not stop before its clients are gone, which after a stall is later than its own deadline.
+    // While clients are still being disconnected, use the deadline for that. The server cannot stop earlier, even if a
+    // stall has made it miss `#deadlineMs`.
     return shutdown.nextDeadlineMs() ?? this.#deadlineMs + shutdown.closingMs
   }
 
-  /** A child's queue is safe once the parent holds it; a root's once all heirs have acknowledged it. */
+  /**
+   * Whether this server can stop without losing entries. A child can once its parent has a copy of its queue, and a
+   * root once its entries are committed and its children have been told so.
+   */
   #isSafe(): boolean {
     const { role, sequencer, log, commit, children, uplink, downlink, queue, host } = this.needs
     if (host.shutdown.isPublishing) return false

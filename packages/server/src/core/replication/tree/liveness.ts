@@ -28,18 +28,21 @@ import type { TreeParts } from '../parts.js'
 const writeTimeoutMs = 30_000
 /** A busy link still gets a heartbeat every this many intervals, to measure its latency. */
 const measureEvery = 4
-/** In heartbeat intervals. A parentless server sends slightly early, so its wave arrives before other timers fire. */
+/**
+ * The heartbeat period of a server without a parent, as a share of the normal interval. Its heartbeats trigger those of
+ * its descendants, and are sent slightly early to arrive before the descendants' own timers fire.
+ */
 const leadersInterval = 0.95
 /**
- * In heartbeat intervals. A server that has replied to its parent expects the next message within one interval and
- * sends then. Its own timer is a fallback: it fires after this delay, and from then on once per interval.
+ * A child normally sends its heartbeats when its parent's arrives. If none arrives for this many heartbeat intervals,
+ * it falls back to its own timer, and then sends once per interval.
  */
 const followerTimeoutIntervals = 2
 /** In heartbeat intervals. Heartbeats due within this window are batched with those already due. */
 const batchWindow = 0.5
 /** A smaller relative change in latency barely affects any timeout. */
 const significantChange = 0.25
-/** Jitter can make one round trip this many times as long as another. */
+/** The largest ratio between two round trips on a link that jitter can explain. Used to cap inflated measurements. */
 const plausibleFactor = 4
 
 export interface LivenessNeeds extends Pick<
@@ -80,14 +83,17 @@ export class Liveness implements TreeListener {
     this.stalled(0)
   }
 
-  /** @param unseenMs how long the monotonic clock may have stood still too, as in a suspended machine */
+  /**
+   * Called after this process has stalled, to note whether its children may have replaced it meanwhile.
+   * @param unseenMs stalled time that the monotonic clock may have missed, as on a suspended machine
+   */
   stalled(unseenMs: number): void {
     const { time, links, timers, options } = this.needs
     if (unseenMs >= options.timing.silenceLimitMs) this.longStallEndedMs = time.nowMs
     for (const peer of links.all()) {
       const timeoutMs = this.#timeoutMs(peer)
-      // A child takes over only after polling the other servers twice, so this server cannot have been replaced before
-      // the first poll ends.
+      // To replace this server, a child must first time it out and then poll the other servers twice. A silence shorter
+      // than the timeout plus one poll is therefore harmless.
       if (
         peer.purpose === 'child' &&
         time.nowMs + unseenMs - peer.sentMs >= timeoutMs + timers.attachTimeoutMs()
@@ -106,8 +112,9 @@ export class Liveness implements TreeListener {
   }
 
   /**
-   * A handshake that a partition or a pause has held up overstates the round trip, and with it the heartbeat timeout.
-   * Until a link joins the tree its two ends take turns, so each reply bounds the estimate.
+   * Caps the link's round-trip estimate when a reply arrives. The estimate comes from the handshake, which a partition
+   * or pause may have delayed, and would inflate the heartbeat timeout. This works only before the link joins the tree,
+   * while requests and replies strictly alternate.
    */
   replied(peer: PeerLink): void {
     if (isTreeLink(peer) || peer.roundTripMs === undefined) return
@@ -133,7 +140,8 @@ export class Liveness implements TreeListener {
   }
 
   #measured(peer: PeerLink, roundTripMs: number): void {
-    // The first echo waits behind the log that a new child fetches, and no other sample outweighs it yet.
+    // Cap the first sample by the handshake's round trip. A new child's first heartbeat exchange is queued behind the
+    // log that it fetches, and the median has no other samples yet to offset that.
     const limitMs = peer.latencyMs === undefined ? plausibleFactor * (peer.roundTripMs ?? Infinity) : Infinity
     peer.latencies.add(Math.min(roundTripMs, limitMs))
     peer.latencyMs = peer.latencies.medianMs()
@@ -144,7 +152,7 @@ export class Liveness implements TreeListener {
       Math.abs(latencyMs - notedLatencyMs) <= Math.max(1, significantChange * notedLatencyMs)
     )
       return
-    // Other components' deadlines scale with the latency.
+    // The latency has changed significantly, so have the other components recompute the deadlines that depend on it.
     peer.notedLatencyMs = latencyMs
     this.needs.turnChanges.note()
   }

@@ -85,8 +85,8 @@ export class LostServers implements TreeListener {
   }
 
   /**
-   * Marks the old root's other children as lost, since they may have failed with it. Must run before `Deadpool` forgets
-   * the old tree.
+   * Marks all known servers outside our own subtree as lost, since they may have failed with the old root. Must run
+   * before `Deadpool` forgets the old tree.
    */
   becameRoot(): void {
     const { deadpool, children } = this.needs

@@ -17,8 +17,9 @@ import type { TreeListener } from './tree-listener.js'
 import type { TreeParts } from '../parts.js'
 
 /**
- * Applied entries that justify an explicit report. Fewer ride on heartbeats, unless a client is waiting: the log is
- * retained slightly longer, and an isolated publish costs each server two fewer messages.
+ * A server sends a separate progress report once it has applied this many entries, or if a client is waiting. Smaller
+ * progress is piggybacked on heartbeats. That keeps entries in the log slightly longer, but saves each server two
+ * messages for an isolated publish.
  */
 const reportThreshold = 64
 /** Caps the size that a child reports, so that sums stay safe integers. */
@@ -190,9 +191,9 @@ export class Membership implements TreeListener {
   }
 
   /**
-   * Configured parents outside the tree. Only the root probes for other trees, but only this server may know the
-   * address: if its configured parent was down at startup, it attached elsewhere, and without this report the two trees
-   * would never merge.
+   * The configured parents of this subtree's servers that are not in the tree. A server attaches elsewhere if its
+   * configured parent is down at startup, and that parent may later form its own tree. Only the root probes for other
+   * trees, so it must be told these addresses, or the two would never merge.
    */
   #unknownPeers(): Address[] {
     const { children, deadpool, options, self } = this.needs
@@ -220,7 +221,8 @@ export class Membership implements TreeListener {
     for (const child of children.all()) {
       if (sendMembers && members.length > 0)
         links.send(child.link, { type: 'SOME', members, levels, ...states })
-      // A new child got the index at its join, which may have changed and reverted since the last broadcast.
+      // Also resend an unchanged stable index when the membership has changed. A new child may have been given a
+      // different value when it joined, between two of these broadcasts.
       if (sendMembers || stable.index !== this.#sentStable)
         links.send(child.link, { type: 'EVERYWHERE', index: stable.index })
     }

@@ -1,9 +1,9 @@
 /**
- * A root's discovery of other trees, and merging with them.
+ * Lets a root discover other trees and merge with them.
  *
- * A merge is the ordinary healing operation: the junior root attaches to the senior one, truncates its log to the
- * common prefix, and resends the truncated entries. The shorter committed log is junior, unless the two are unrelated
- * (`origins.ts`). Roots that cannot reach each other merge through a server that reaches both.
+ * A merge works like any other reattachment: the losing (junior) root attaches to the winning (senior) one, truncates
+ * its log to the common prefix, and resends the truncated entries. The longer committed log wins, unless the logs share
+ * no history (`origins.ts`). Roots that cannot reach each other merge through a server that reaches both.
  */
 import {
   type Address,
@@ -42,7 +42,7 @@ interface Request {
   readonly link: LinkId
   readonly address: Address
   deadlineMs: number
-  /** The request has been sent. Until then nothing depends on it, and other requests are served normally. */
+  /** Whether the merge request has been sent. While its link is still connecting, this root keeps accepting joins. */
   isAsked: boolean
   readonly hidesLength: boolean
 }
@@ -55,7 +55,10 @@ interface Probe {
 }
 
 export interface MergingNeeds extends TreeParts {
-  /** A strict root probes only to learn who is alive and to be found; it never merges. */
+  /**
+   * Set in strict mode, where a root never merges. It still probes other servers, to learn which are alive and to make
+   * itself known to them.
+   */
   readonly strict?: Pick<StrictMode, 'join' | 'sawTerm'> | undefined
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
@@ -129,7 +132,9 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   /**
-   * @param hidesLength the other root wins because its log is older, but runs a release that accepts only a shorter log
+   * Asks to merge this tree into the one at `address`.
+   * @param hidesLength report our log's length as 0. Needed if the other root wins because its log is older, but runs a
+   * release that accepts a merge only from a shorter log.
    */
   askToMerge(address: Address, hidesLength = false): void {
     const { role, links, time, retry, otherClusters } = this.needs
@@ -141,8 +146,8 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   /**
-   * Call when a root that outranks us but cannot reach us has contacted one of our descendants, which then leaves to
-   * join it.
+   * Notes that a descendant is about to leave for a tree that outranks ours. That happens when the other tree's root
+   * cannot reach this root, and has contacted the descendant instead.
    */
   expectDefection(): void {
     const { time, timers } = this.needs
@@ -150,8 +155,8 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   /**
-   * If the child has left for a tree that outranks ours, follows it without waiting for the next probe, because a root
-   * that has lost its only in-sync child stops committing.
+   * If the child has probably left for a tree that outranks ours, schedules a merge through that child. Waiting for the
+   * next probe would take too long, because a root that has lost its only in-sync child stops committing.
    */
   childLost({ address }: Child): void {
     const { role, time, timers } = this.needs
@@ -190,7 +195,8 @@ export class Merging implements TreeListener, LinkOwner {
       else this.#cannotMergeWith(dialled, message.info)
     }
     if (!isRequest) {
-      // The probed server is reachable, so merging through the server that named it would not help.
+      // The probed root has responded, so it is reachable. Cancel the fallback of merging through the server that gave
+      // us its address.
       const probe = this.#probes.get(link)
       if (probe !== undefined) probe.namedBy = undefined
       return 'no answer to a probe'

@@ -36,7 +36,10 @@ export class NamedParent {
     this.needs.deadpool.forgetRemembered()
   }
 
-  /** Whether this is the configured parent's address and it still has priority. */
+  /**
+   * Whether this is the configured parent's address. Always false once this server has joined a tree, since that parent
+   * then has no priority.
+   */
   is(address: Address | undefined): boolean {
     const { remote } = this.needs.options
     return !this.#hasJoined && remote !== undefined && address !== undefined && sameEndpoint(address, remote)
@@ -95,8 +98,8 @@ export class NamedParent {
   }
 
   /**
-   * When to stop waiting for the configured parent. It gets longer if it accepts connections, since it may just have
-   * high latency.
+   * When to stop waiting for the configured parent. The wait is longer if the parent accepts connections, since it may
+   * just have high latency.
    */
   waitsUntilMs(sinceMs: number, windowEndsMs: number): number {
     if (this.#configured?.isStillExpected() !== true) return windowEndsMs

@@ -1,6 +1,7 @@
 /**
- * Ranks logs that share no history. A server that restarts empty founds a second log, and its clients decide how long
- * that grows. So between unrelated logs, length and term do not count: the older one is senior, if it is established.
+ * Decides which of two logs that share no history wins a merge. Such a pair arises when a server restarts empty and
+ * begins a new log, which its clients can make arbitrarily long. So length and term do not count: the older log wins,
+ * provided that its cluster is established (see `Origin`).
  */
 import { asServerId, serverNameOf, type Epoch, type ServerId, type ServerMessageOf } from '@jwp/protocol'
 import type { ReplicationHost } from '../host.js'
@@ -21,8 +22,8 @@ interface Side {
 }
 
 /**
- * Ages must differ by this much, for message delay and clock drift. The margin grows, so two servers that measure a
- * difference on either side of it soon agree.
+ * One log counts as older than another only by this margin, which allows for message delay and clock drift. Two servers
+ * may disagree about a borderline difference, but only briefly, because the margin grows with age.
  */
 const marginMs = (ageMs: number): number => 500 + ageMs / 100
 
@@ -104,7 +105,10 @@ export class Origins implements TreeListener {
   }
 }
 
-/** An older release sends no origin, but its join request shows its first term. */
+/**
+ * The origin of the requester's log. Older releases do not send it, so it is then derived from the rest of the join
+ * request.
+ */
 export function originOf({ origin, lineage, size }: ServerMessageOf<'AUTHENTICATE'>): Origin | undefined {
   const term = lineage[0]?.[0]
   return origin ?? (term === undefined ? undefined : { term, isEstablished: lineage.length > 1 || size > 1 })

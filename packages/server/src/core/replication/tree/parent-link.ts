@@ -24,7 +24,7 @@ export class ParentLink implements LinkOwner {
   constructor(private readonly needs: ParentLinkNeeds) {}
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
-    // The parent has found that we cannot read its next entries.
+    // On an established link, this means that our software is too old for the parent's next log entries.
     if (message.type === 'AUTHENTICATION_FAIL') return message.info
     try {
       return this.#dispatch(peer, message) ? undefined : `a parent does not send ${message.type}`

@@ -50,7 +50,7 @@ interface Search {
   readonly heirKeys: readonly string[]
   /** A parent that sent LEAVE; treated as dead. */
   left: Address | undefined
-  /** An earlier poll ruled out a takeover. */
+  /** An earlier poll of this search ended with the decision to wait instead of becoming root. */
   hasWaited: boolean
   poll: Poll | undefined
   /** Requests from the last poll that have not timed out; their answers count in the next one. */
@@ -58,10 +58,16 @@ interface Search {
   attempt: Attempt | undefined
   /** When a full server first redirected us. */
   redirectedMs: number | undefined
-  /** Redirects have led to unreachable servers for the grace period, so a full server must accept us. */
+  /**
+   * For a whole grace period, full servers have redirected us only to unreachable ones. Our join requests now ask them
+   * to exceed their limit of children.
+   */
   insists: boolean
   nextPollMs: number
-  /** The last poll's fingerprint, if it allowed a takeover. */
+  /**
+   * A summary of the last poll's answers, if they allowed this server to become root. The next poll must confirm that
+   * result.
+   */
   fingerprint: string | undefined
 }
 
@@ -124,7 +130,10 @@ export class ParentSearch implements LinkOwner {
     this.tick()
   }
 
-  /** Our own id appeared in the path: skip a few retries, so that the cycle can dissolve elsewhere. */
+  /**
+   * Called when this server finds itself among its own ancestors. Delays the next search by a few retry intervals, so
+   * that the other servers in the cycle can reattach first.
+   */
   backOff(): void {
     const { random, timers, time } = this.needs
     this.#backOffUntilMs = time.nowMs + random.between(1, 5) * timers.retryMs()
@@ -183,7 +192,8 @@ export class ParentSearch implements LinkOwner {
     else if (message.type === 'AUTHENTICATION_FAIL') this.#denied(link, message.info)
     else if (message.type === 'AUTHENTICATION_SUCCESS' && this.#search?.attempt?.link === link)
       this.needs.onAccepted(link, message)
-    // A late SUCCESS is void: the link closes, and the peer drops us as a child.
+    // This includes a late AUTHENTICATION_SUCCESS for an abandoned attempt. The link is closed, so the peer drops us as
+    // a child.
     else return `unexpected ${message.type}`
     return undefined
   }
@@ -263,8 +273,8 @@ export class ParentSearch implements LinkOwner {
   }
 
   /**
-   * Why we cannot join a server that would accept us: servers in its tree cannot read our log, or it may predate
-   * feature levels.
+   * Why incompatible feature levels keep us from joining a server that has offered to accept us. We check this
+   * ourselves too, since that server may predate feature levels.
    */
   #whyNotBelow(link: LinkId, { why, levels }: ServerMessageOf<'REFUSE'>): string | undefined {
     const name = this.#addressAt(link)?.name
@@ -367,14 +377,17 @@ export class ParentSearch implements LinkOwner {
       const windowEndsMs = windows.candidateEndsMs(poll, preferred)
       if (named.mayAcceptUs(preferred, search.sinceMs, windowEndsMs)) return undefined
     }
-    // A child of the lost root joins the first server that has a root: waiting widens the window in which a second
-    // crash can make logs diverge.
+    // If the lost parent was the root, join the first server that would accept us. Waiting for a better one would
+    // prolong the period in which a second crash can make logs diverge.
     if (rooted.length === 0 || !search.prefersAncestors) return rooted[0]
     const { ancestor, untilMs } = this.#nearestAncestor(search, poll)
     return untilMs === undefined ? (ancestor ?? rooted[0]) : undefined
   }
 
-  /** The nearest ancestor that has answered `rooted`, or until when a nearer one is waited for. */
+  /**
+   * Returns the nearest former ancestor that would accept us. If a nearer one may still answer, returns the time until
+   * which to wait instead.
+   */
   #nearestAncestor({ pathKeys }: Search, poll: Poll): { ancestor?: Candidate; untilMs?: number } {
     const { time, timers, windows } = this.needs
     const pollEndsMs = windows.leastEndsMs(poll)
@@ -384,7 +397,8 @@ export class ParentSearch implements LinkOwner {
       const ancestor = poll.all().find((candidate) => candidate.key === key)
       if (ancestor?.answer.is === 'rooted') return { ancestor }
       if (ancestor?.answer.is !== 'dialling' && ancestor?.answer.is !== 'silent') continue
-      // An ancestor that accepts connections is probably just busy, unless it is the parent that has fallen silent.
+      // Wait longer for an ancestor that has accepted the connection, since it is probably just busy. That does not
+      // apply to the parent that we have just lost.
       const untilMs = k > 0 && ancestor.isConnected ? pollEndsMs : briefEndsMs
       if (time.nowMs < untilMs) return { untilMs }
     }
@@ -397,9 +411,11 @@ export class ParentSearch implements LinkOwner {
   }
 
   /**
-   * An heir's poll ends early unless a connected server, an ancestor or another heir has yet to answer. In strict mode,
-   * where a takeover is safe at any time, only the first poll waits for the lost root. That wait is not scaled like the
-   * poll's window, because a server that has just rejoined overestimates its latency.
+   * When a possible successor of the lost root may end its poll early. Undefined while an ancestor, another possible
+   * successor, or a server that has accepted the connection has yet to answer.
+   *
+   * In strict mode a takeover is safe at any time, so only the first poll waits for the lost root. That wait does not
+   * scale with latency, which a server that has just rejoined overestimates.
    */
   #earlyEndMs(
     { wasHeir, pathKeys, heirKeys, hasWaited, fingerprint }: Search,
@@ -423,8 +439,8 @@ export class ParentSearch implements LinkOwner {
   #runElection(search: Search, poll: Poll): void {
     const { time, timers, options, role, position, log, named, founding, strict } = this.needs
     const ofPeers = this.needs.peers.judge(poll.all(), position.now())
-    // A peer that has left may return with the cluster's data.
-    // In strict mode it may be needed to fill the in-sync set.
+    // Resume polling the parent that announced its departure. With `--peers` it may return with the cluster's data, and
+    // in strict mode it may be needed to fill the in-sync set.
     if (ofPeers !== undefined || strict !== undefined) search.left = undefined
     const verdict =
       strict?.takeover.judge(poll.all(), position.now(), ofPeers) ??
@@ -445,7 +461,7 @@ export class ParentSearch implements LinkOwner {
       this.end(undefined)
       return founding.resume()
     }
-    // The search goes on until the clock has granted a term.
+    // In strict mode, ask the clock for the next term, and keep searching until it is granted.
     if (strict !== undefined && verdict.is === 'take-over' && search.fingerprint !== undefined)
       strict.takeover.claim()
     else if (verdict.is === 'take-over' && role.allows('found')) {
@@ -455,8 +471,8 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.fingerprint = verdict.picture
-      // Poll the departed parent again. A drained root stays alive, and may be the only in-sync child of a successor
-      // that has since failed.
+      // Include the former root in the confirming poll, although it announced its departure. If it was only drained, it
+      // is still running, and may be the only in-sync child of a successor that has since failed.
       if (search.wasHeir && search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return
@@ -477,7 +493,8 @@ export class ParentSearch implements LinkOwner {
     const { time, retry, links } = this.needs
     const peer = links.get(attempt.link)
     if (peer === undefined) return
-    // Like a poll, the join request travels on to the root, which may be much further away than this peer.
+    // The peer must ask the root, which may be far away. Our poll took the same route, so allow at least 1.5 times its
+    // duration.
     const polledMs = time.nowMs - (this.#candidateAt(attempt.link)?.askedMs ?? time.nowMs)
     attempt.deadlineMs = time.nowMs + Math.max(retry.longestAnswerMs(peer), Math.ceil(1.5 * polledMs))
     this.#ask(attempt.link, attempt.address, { dry: false })

@@ -17,7 +17,7 @@ export class PollWindows {
     return Math.max(this.leastEndsMs(poll), ...ends)
   }
 
-  /** The default window, for any server. */
+  /** When the poll's default timeout ends. Servers with a known high latency get longer. */
   leastEndsMs({ startedMs }: Poll): number {
     return startedMs + this.needs.timers.attachTimeoutMs()
   }
@@ -38,9 +38,9 @@ export class PollWindows {
   }
 
   /**
-   * A handshake that a partition has delayed looks like a high latency, so a paused server could hold up the election
-   * for many seconds. A server that really is distant gets two of the longest round trips, and may still answer
-   * in a later poll.
+   * The longest that a poll waits for one server's answer. A handshake delayed by a partition looks like high latency,
+   * so without this cap a hung server could hold up the election for many seconds. The cap allows two round trips at
+   * `latencyCapMs`, and a slower answer still counts in a later poll.
    */
   #longestWindowMs(): number {
     const { timers } = this.needs

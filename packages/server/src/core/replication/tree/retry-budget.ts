@@ -16,7 +16,10 @@ import type { Timers } from './timers.js'
  * server that dialled during a partition reconnects sooner.
  */
 const longestOpeningMs = 5_000
-/** Maximum response timeout. A check crosses links that we cannot measure, so it may be slower than ours suggests. */
+/**
+ * The maximum timeout for an answer to a poll or join. The peer first asks the root, over links that we cannot measure
+ * and that may be slower than ours.
+ */
 const longestAnswerMs = 10_000
 /** Cap on tracked servers. On overflow all are cleared, which costs a few timeouts each. */
 const maxKnown = 512
@@ -67,8 +70,8 @@ export class RetryBudget {
   }
 
   /**
-   * Records how long a connection took to open or be refused. A distant refusal takes just as long, and consecutive
-   * polls must be able to agree.
+   * Records how long a connection took to open or be refused. Refusals count so that later polls wait long enough to
+   * see a distant server refuse again: an election needs two polls with the same result.
    */
   settled({ dialled, dialledMs }: PeerLink): void {
     if (dialled !== undefined) this.#of(dialled).settledInMs = this.needs.time.nowMs - dialledMs
@@ -80,8 +83,8 @@ export class RetryBudget {
   }
 
   /**
-   * Discards all measurements and backoffs, except those of one server. A connection that opened when a partition healed
-   * has measured the partition, and would stretch every poll of the next election to seconds.
+   * Discards all measurements and backoffs, except those of one server. A connection that was delayed by a partition
+   * looks like high latency, and would stretch every poll of the next election to seconds.
    */
   reset(except: Address | undefined): void {
     const kept = except && endpointKey(except)

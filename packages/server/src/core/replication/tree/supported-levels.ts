@@ -77,7 +77,10 @@ export class SupportedLevels implements TreeListener {
     this.heardOf(this.#above)
   }
 
-  /** Records a neighbour's log level, capped at what we support: as root we would write it to our own log. */
+  /**
+   * Records the feature levels that a neighbour reports. The level of its log is capped at what this server supports,
+   * because as root this server would raise its own log to that level.
+   */
   heardOf({ log, speaks, oldest = speaks }: TreeLevels): void {
     this.hadServerAt(oldest)
     this.needs.clusterLevel.saw(Math.min(log, this.newest))

@@ -48,7 +48,7 @@ export class Timers {
     return Math.max(base, Math.min(5 * base, Math.ceil(150 * this.#latencyMs)))
   }
 
-  /** How long to wait for nearer ancestors after the first `rooted` answer. */
+  /** Once some server has offered to accept this one as a child, how long to wait for a nearer ancestor to answer. */
   nearerAncestorMs(): number {
     return Math.max(this.needs.options.timing.nearerAncestorMs, Math.ceil(3 * this.#latencyMs))
   }

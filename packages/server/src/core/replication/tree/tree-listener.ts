@@ -16,7 +16,7 @@ export interface ChildJoined {
   readonly child: Child
   /** End of the common prefix of the child's log and ours. */
   readonly common: LogIndex
-  /** Entries that either side has dropped cannot be compared, so a snapshot bridges them. */
+  /** The child must be sent a snapshot, because one of the two servers has dropped entries beyond the common prefix. */
   readonly needsSnapshot: boolean
 }
 

@@ -2,8 +2,8 @@
 import { noVersionInCommon, serverProtocolVersions, type VersionRange } from '@jwp/protocol'
 
 /**
- * Release fe26327 prints this text and picks a hint by the words in it, so it must not contain "name", "secret", "TLS" or
- * "certificate".
+ * The error text for a peer with no protocol version in common. It must not contain "name", "secret", "TLS" or
+ * "certificate", because release fe26327 would add a misleading hint on seeing those words.
  */
 export function versionRefusal(them: string, theirs: VersionRange | undefined): string {
   const mismatch = noVersionInCommon('this server', serverProtocolVersions, them, theirs)

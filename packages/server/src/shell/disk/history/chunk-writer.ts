@@ -135,7 +135,8 @@ export class ChunkWriter {
   }
 
   /**
-   * The new chunks that could replace stored ones, because they are not beyond the last stored batch of their epoch.
+   * Selects the new chunks that may duplicate stored ones, and so replace them. A chunk that begins after everything
+   * stored for its epoch cannot.
    */
   #mayReplace(add: readonly Addition[]): Chunk[] {
     const ends = new Map<Epoch, LogIndex>()
@@ -212,7 +213,7 @@ export class ChunkWriter {
   #truncate({ rows, sizes }: Draft, end: Location): void {
     const size = sizes.get(end.segment) ?? this.sizes.get(end.segment)!
     if (size.liveBytes > end.offset) throw new DamagedData(`it lacks chunks of segment ${end.segment}`)
-    // How many of the overwritten bytes remain is unknown.
+    // Reset `erasedBytes`, since it is unknown how many of the erased bytes were in the truncated part.
     sizes.set(end.segment, { ...size, length: end.offset, erasedBytes: 0 })
     for (const row of this.#index.extentRemovals(end)) rows.push(row)
   }

@@ -50,7 +50,7 @@ export class DiskHistory implements HistoryStore {
   readonly #files: SegmentFiles
   readonly #writer: ChunkWriter
   readonly #upkeep: Upkeep
-  /** Where to look for lost chunks, in segments that were missing or short at opening. */
+  /** The positions from which to check for lost chunks, in segment files that were missing or too short at start-up. */
   readonly #suspects: Location[] = []
   readonly #reportedSegments = new Set<number>()
   readonly #timers = new Set<NodeJS.Timeout>()
@@ -107,7 +107,8 @@ export class DiskHistory implements HistoryStore {
       await this.#measure()
       // Do not compact during a backup: it pins the old segments, so compaction would only use more space.
       if (this.#copies.size > 0) return idlePauseMs
-      // `spareBytes` counts dead bytes as available, so on a filling disk fuller segments must be compacted too.
+      // Normally, compact only segments that are less than half live. If removed chunks take more space than the disk
+      // has free, compact fuller ones too, since `spareBytes` has reported that space as available.
       const liveShare = this.#deadBytes > this.#freeBytes ? 0.95 : 0.5
       return (await upkeep.compact(liveShare)) ? compactionPauseMs : idlePauseMs
     })
@@ -154,7 +155,8 @@ export class DiskHistory implements HistoryStore {
   read(chunk: Chunk): Uint8Array | 'damaged' | 'removed' {
     const stored = this.#index.find(chunk)
     if (stored === undefined) {
-      // Unlike a lookup, a scan notices that the key is corrupt.
+      // The lookup also fails if the chunk's key is corrupt. Scan the index at that position, which throws in that
+      // case.
       this.#index.ofTopic(chunk.topic, chunk.lastTimestamp, false).next()
       return 'removed'
     }
@@ -244,8 +246,9 @@ export class DiskHistory implements HistoryStore {
   }
 
   /**
-   * The core counts dead bytes as free, but the log cannot write to them. So before a write of this size, they are
-   * reclaimed until two thirds of `spareBytes` remain free on the disk.
+   * Compacts segments before a write of this size, if the disk is nearly full. `spareBytes` reports the space of
+   * removed chunks as available, but the log cannot use it until it is reclaimed. So this continues until two thirds of
+   * `spareBytes` are really free.
    */
   async #reclaimFor(bytes: number): Promise<void> {
     while (this.#deadBytes > 0 && this.#freeBytes - bytes < Math.min(2 * this.#deadBytes, ampleFreeBytes)) {

@@ -1,4 +1,7 @@
-/** How long a server was down, judged by two clocks so that a wrong wall clock cannot lengthen it. */
+/**
+ * Measures how long a server was down. It takes the lower of what the wall clock and the system's uptime show, so that
+ * a wrong wall clock cannot lengthen the result.
+ */
 import { uptime } from 'node:os'
 
 export type Moment = readonly [unixMs: number, uptimeMs: number]

@@ -53,7 +53,8 @@ export class IndexCheck {
     const path = join(folder, 'data.mdb')
     const bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0
     if (bytes === 0) return segmentsIn(folder).length > 0 ? 'data.mdb is missing or empty' : undefined
-    // LMDB may leave free pages at the end unwritten, so a short file is only a suspicion.
+    // A file that is shorter than its header claims may still be intact, since LMDB can leave trailing free pages
+    // unwritten. Check it in full before the server starts.
     const isSuspect = isShort(path) || existsSync(join(folder, uncheckedFile))
     const rows = String(isSuspect ? Infinity : foregroundRows)
     const { verdict, kill } = startCheck('@jwp/server/check-history', [folder, rows], bytes, release)
@@ -67,7 +68,7 @@ export class IndexCheck {
     try {
       writeFileSync(join(this.#folder, file), text, { mode: 0o600 })
     } catch {
-      // The check of the next start finds the damage again.
+      // The marker file is not essential: the check at the next start finds the damage again.
     }
   }
 }

@@ -1,4 +1,7 @@
-/** The page that lists the index's tables. LMDB trusts its two meta pages, which a flipped bit can turn to an old list. */
+/**
+ * Finds and checks the LMDB page that lists the history index's tables. LMDB does not verify its two meta pages, so a
+ * flipped bit there can make it use an outdated list.
+ */
 import { LmdbPages, type Meta } from '../lmdb-pages.js'
 import { DamagedData } from '../record.js'
 import { tableNames } from './index-tables.js'
@@ -6,8 +9,8 @@ import { tableNames } from './index-tables.js'
 const isTableName = (name: string): boolean => (tableNames as readonly string[]).includes(name)
 
 /**
- * The page with the last transaction's list of tables. Each transaction writes one, so a meta page and its list have
- * the same transaction id.
+ * Finds the page with the newest list of tables, even if a meta page is corrupt. Every transaction rewrites the list,
+ * so an intact meta page has the same transaction id as the list that it points to.
  */
 export function newestDirectory(file: LmdbPages): number | undefined {
   const isList = (page: number): boolean => [...file.tablesIn(page).keys()].some(isTableName)
@@ -33,7 +36,7 @@ export function checkDirectory(path: string): void {
     const tables = file.tablesIn(main.root)
     const listed = [...file.pagesOf(main, corruptList)].flatMap(({ rows }) => rows)
     if (listed.length !== tables.size || ![...tables.keys()].every(isTableName)) corruptList()
-    // Every transaction that writes to `spare` also writes to `facts`.
+    // Every transaction that writes to the table `spare` also writes to `facts`, so an older `facts` means corruption.
     if (file.txnIdOf(tables.get('facts')?.root) < file.txnIdOf(tables.get('spare')?.root))
       throw new DamagedData('its table facts is out of date')
   } finally {

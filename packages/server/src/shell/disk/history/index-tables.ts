@@ -146,8 +146,8 @@ export class IndexTables {
   }
 
   /**
-   * Also verifies what lies on each side of the rows. A corrupt key drops out of its range, and a cursor that meets a
-   * corrupt page ends as if the table did.
+   * Reads up to `limit` rows of a key range, and also verifies the rows on either side. Otherwise rows could go missing
+   * unnoticed: a corrupt key may sort outside the range, and a cursor treats a corrupt page as the end of the table.
    */
   #page(table: TableName, { start, end, reverse = false }: KeyRange, limit: number): Row[] {
     const sign = reverse ? -1 : 1

@@ -47,7 +47,8 @@ export async function repairIndex(folder: string): Promise<boolean> {
 async function rebuildFrom(path: string, folder: string, draft: string): Promise<boolean> {
   const file = new LmdbPages(path)
   try {
-    // The transaction before the last lacks one write, whose messages are then copied again.
+    // If the last transaction cannot be recovered, fall back to the one before. That loses one write, whose messages
+    // are then copied again.
     for (const directory of new Set([newestDirectory(file), ...file.metas.map(({ main }) => main.root)]))
       if (await rebuild(new Salvage(file, directory), folder, draft)) return true
     return false

@@ -98,7 +98,8 @@ export class ReplaceableHistory implements HistoryStore {
       },
       (error: unknown) => {
         if (this.isLost) return
-        // A full disk also makes commits fail with LMDB's codes.
+        // A full disk can cause the same LMDB errors as corruption, so check that the file can grow before treating it
+        // as corrupt.
         const folder = join(this.#options.path, historyFolder)
         if (isDamage(error) && !this.#isUnproven && whyNoGrowth(folder) === undefined)
           this.#lose(error.message)

@@ -40,7 +40,7 @@ export function epochKey(epochId: number, to: number, lastTimestamp: number, top
 export const topicInTopicKey = (key: Buffer): string => key.toString('utf8', 2, key.length - 12)
 export const topicInEpochKey = (key: Buffer): string => key.toString('utf8', 20)
 
-/** A chunk's key in one table, from its key and row in the other. */
+/** Derives a chunk's key in the table `by-epoch` from its key and row in `by-topic`. `topicKeyOf` does the reverse. */
 export const epochKeyOf = (key: Buffer, row: Buffer): Buffer =>
   epochKey(row.readUInt32LE(64), row.readDoubleLE(8), row.readDoubleLE(56), topicInTopicKey(key))
 export const topicKeyOf = (key: Buffer, row: Buffer): Buffer =>

@@ -25,8 +25,8 @@ export function credentialsOf(
   if (headers.length + inUrl.length > 1) return 'send only one Authorization header or access_token'
   const token = inUrl[0] ?? bearerOf(request)
   if (token === '') return 'the token is empty'
-  // Released programs send the `--http-token` with every request. It names no user, and must not reach the
-  // authentication backend.
+  // Programs written for earlier releases send the `--http-token` with every request. Treat it as an anonymous login:
+  // it names no user, and must not reach the authentication backend.
   if (token !== undefined && httpToken !== undefined && isSameText(token, httpToken))
     return { username: anonymous }
   if (token !== undefined && httpToken !== undefined && !takesTokens)

@@ -37,12 +37,13 @@ type Outcome = (typeof outcomes)[number]
 
 /** Derives a session token from the user and the idempotency key, so that every server gets the same one. */
 export const sessionOfKey = ({ username, secret }: Credentials, key: string): SessionToken =>
-  // Leave out the user's token, which may be renewed between retries. Different users get different sessions anyway.
+  // Leave out the user's login token, which may be renewed between retries. Users still cannot share a session, because
+  // its id also depends on the authenticated username.
   tokenFrom(JSON.stringify(['jwp key', { username, secret }, key]))
 
 /**
- * The sequence number of a key's message. A key that is reused after its expiry takes the next number, because
- * subscribers discard one that they have already seen.
+ * The sequence number for the message with an idempotency key. A retry gets the same number as the original. If the key
+ * is reused after it has expired, the message gets the next number, or subscribers would discard it as a duplicate.
  * @param expected the session's next number
  */
 export const numberOfKey = (needs: IdempotencyNeeds, publisher: PublisherId, expected: number): number =>

@@ -62,7 +62,7 @@ export function refusalOf({
       return httpError(codes[reason], reason, info)
     case 'SUBSCRIBED':
       if (denied === undefined) return undefined
-      // Only a full quota comes with a reason.
+      // The broker sets `why` only if a quota is exhausted. Otherwise the ACLs have denied the filters.
       return why !== undefined
         ? httpError(503, 'no-room', why)
         : httpError(403, 'forbidden', `${denied.join(', ')}: no permission to read this`)

@@ -20,7 +20,8 @@ export function respond(
   { code = 200, text, contentType = 'text/plain; charset=utf-8', headers }: Answer,
 ): void {
   if (response.destroyed || response.headersSent) return
-  // A browser answers a Basic challenge with a password dialogue, behind the page's back.
+  // Do not offer Basic authentication to a browser, which would show its own password dialogue instead of letting the
+  // page handle the 401.
   const isBrowser =
     response.req.headers['sec-fetch-mode'] !== undefined || response.req.headers.origin !== undefined
   const challenges = ['Bearer realm="jwp"', ...(isBrowser ? [] : ['Basic realm="jwp", charset="UTF-8"'])]

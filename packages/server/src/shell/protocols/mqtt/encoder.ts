@@ -12,7 +12,7 @@ writeToStream.cacheNumbers = false
 
 const { reasons } = mqtt
 const firstBytes = { puback: 0x40, pubrec: 0x50, pubrel: 0x62, pubcomp: 0x70 }
-/** Version 3.1.1 has no answer to a malformed CONNECT. */
+/** Maps MQTT 5 reason codes to the CONNACK return codes of MQTT 3.1.1, which has none for a malformed CONNECT. */
 const returnCodes = new Map<number, number>([
   [reasons.success, 0],
   [reasons.unsupportedVersion, 1],

@@ -54,8 +54,9 @@ export class MqttClients {
     }
     connection.onEnded = () => input.ended(() => this.handle({ type: 'client-ended', client }))
     const { onClosed } = connection
-    // Handle waiting input before the close, since a client that has finished resets the connection on any delivery. A
-    // blocked connection closes at once, because it would never be read again.
+    // Handle the buffered packets before reporting the close, even after a reset: a client that publishes and exits
+    // resets the connection as soon as we send it anything. If the send buffer is full, report the close at once, since
+    // input handling would never resume.
     connection.onClosed = (isReset) =>
       connection.blocked ? onClosed!(isReset) : input.ended(() => onClosed!(isReset))
     connection.onGarbled = () =>
@@ -118,7 +119,10 @@ export class MqttClients {
     }
   }
 
-  /** @param shared the bytes by protocol version, if several clients get them. They then have no topic aliases. */
+  /**
+   * @param shared caches the encoded packets by protocol version, when several clients get the same ones. Shared
+   * packets use no topic aliases.
+   */
   #write(
     client: ClientId,
     packets: readonly mqtt.ServerPacket[],

@@ -15,8 +15,8 @@ const bufferCost = 1_024
 const stepBytes = 65_536
 
 /**
- * The read-ahead memory shared by a server's MQTT clients. A client may use as much as remains free, so a single one
- * gets half.
+ * The read-ahead memory shared by a server's MQTT clients. A client stops once it holds as much as is still free, so it
+ * can take at most half.
  */
 export class ReadAheadBudget {
   constructor(public freeBytes = 33_554_432) {}
@@ -139,7 +139,10 @@ export class ReadAhead {
     else connection.pause()
   }
 
-  /** A blocked client would not read the answers, and an ended connection would close before its input is handled. */
+  /**
+   * Whether to keep reading from a paused client. That is pointless if its send buffer is full, since it would not get
+   * our responses. After it has half-closed, reading on would close the socket before the buffered packets are handled.
+   */
   get #mayReadAhead(): boolean {
     const isUseful = this.isAccepted && this.#isLongPause && !this.connection.blocked && !this.#hasEnded
     return isUseful && this.#waitingBytes < this.budget.freeBytes
