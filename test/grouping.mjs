@@ -8,7 +8,8 @@ const folder = 'test/dist/grouped'
 const filesPerGroup = 30
 const sharesState = /\basync\b|\bawait\b|\bPromise\b|\btest\.(before|after|serial)|\bprocess\.(env|chdir)\b/
 
-// A file that starts processes may be rerun, and the other files of a group must not be.
+// A file that starts processes is rerun if it fails. It cannot be in a group, because the group's other files would be
+// rerun with it.
 const needsOwnProcess = (path) => sharesState.test(readFileSync(path, 'utf8')) || startsProcesses(path)
 
 /**

@@ -1,5 +1,6 @@
 // Loaded into each test process, so that a result depends neither on the developer's shell nor on other tests.
-// ava has no settings for the last two rules. They use its internals, and test/gate fails if an upgrade breaks them.
+// ava has no settings for the serial execution and the per-test timeout below, so this file patches its internals.
+// test/gate fails if an ava upgrade breaks the patches.
 import { startsProcesses } from './reruns.mjs'
 
 const internal = (file) => import(new URL(`../lib/${file}`, import.meta.resolve('ava')))
@@ -10,7 +11,8 @@ const testSettings = /^JWP_(CHROMIUM|FLIPS|FLIPS_SEED|STORIES)$/
 for (const name of Object.keys(process.env))
   if (name.startsWith('JWP_') && !testSettings.test(name)) delete process.env[name]
 
-// Concurrent tests with several processes each would starve each other.
+// Run a file's tests one at a time if it starts processes. Concurrent tests with several processes each would starve
+// each other.
 const { start } = Runner.prototype
 Runner.prototype.start = function () {
   this.serial ||= startsProcesses(this.file)
@@ -25,7 +27,8 @@ Test.prototype.run = function () {
     limitMs,
     `the test made no assertion for ${limitMs} ms: something that it waits for never came`,
   )
-  // ava must still notice a promise that nothing can resolve.
+  // The timer must not keep the event loop alive, because ava detects a promise that can never resolve by the loop
+  // running empty.
   this.timeoutTimer.unref()
   return run.call(this)
 }

@@ -16,7 +16,7 @@ const rest = ['.', ...packages.flatMap((folder) => ['--ignore-pattern', `${folde
 
 const parts = [rest, ...packages.map((folder) => [folder]).reverse()]
 
-/** More than twice the peak of the largest part. */
+/** The memory to allow for each ESLint process: more than twice the peak use of the largest one. */
 const bytesPerProcess = 3 * 2 ** 30
 const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)
 const processes = Math.max(1, Math.min(availableParallelism(), Math.floor(memoryBytes / bytesPerProcess)))

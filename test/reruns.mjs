@@ -1,5 +1,5 @@
-// Which failed test files run a second time. Real processes depend on the machine's load. Any other failure is a fault,
-// which a second run could hide.
+// Decides which failed test files are rerun. Tests that start real processes can fail merely because the machine is
+// busy, so they get a second run. Any other failure is a bug, which a rerun could hide.
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 

@@ -34,7 +34,8 @@ if (argv[0] === '--suite') {
   argv.unshift(...suite.files)
   if (name === 'quick') {
     isGrouping = true
-    // The quick suite's processes end before eager optimisation pays off. Node after 20 has no interrupt budget.
+    // Make V8 optimise less eagerly, because the quick suite's processes end before optimisation pays off. The flag
+    // `--interrupt-budget` does not exist after Node 20.
     const later = process.versions.node.startsWith('20.') ? ' --interrupt-budget=500000' : ''
     argv.push(`--node-arguments=--max-inlined-bytecode-size-cumulative=200${later}`)
   }

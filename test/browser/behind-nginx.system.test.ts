@@ -40,7 +40,8 @@ test('a page and a program in Node fail over through the proxy, and dial no othe
   // Together, these exceed the size limit of one WebSocket message.
   await Promise.all([1, 2, 3].map((n) => ann.send({ n, text: 'x'.repeat(500_000) })))
   await page.waitForFunction('got.length === 3')
-  // A connection that was lost within its first second does not begin a new round of addresses.
+  // Wait until the connection is a second old and so counts as stable. Only the loss of a stable connection makes the
+  // client start a new round of attempts over its addresses.
   await page.waitForFunction('performance.now() > since + 1100')
 
   const statuses = await Promise.all(letters.map((letter) => cluster.status(letter)))

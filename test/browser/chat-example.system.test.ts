@@ -329,7 +329,8 @@ test('the members of a room do not flicker when a server is killed', async (t) =
   const faults: string[] = []
   context.on('weberror', (error) => faults.push(String(error.error())))
   const [ann, bob] = [await enter(context, a.port, 'ann'), await enter(context, b.port, 'bob')]
-  // Carl cannot reconnect. Once he is removed, the deadline for removing Bob has passed too.
+  // Bob and Carl both lose server b, but Carl is prevented from reconnecting. His removal from the room shows that the
+  // timeout has passed after which Bob could have been wrongly removed.
   const doomed = await enter(context, b.port, 'carl')
   for (const page of [ann, bob, doomed]) await hasMembers(page, 'ann', 'bob', 'carl')
   await doomed.evaluate('WebSocket = class extends EventTarget { close() {} }')

@@ -179,7 +179,7 @@ test.serial(
 )
 
 test.serial(
-  'a page without a window that reads late reconnects instead of buffering, and receives every message',
+  'a slow-reading page without a receive window reconnects instead of buffering, and receives every message',
   async (t) => {
     const { home, far } = await startCluster(t)
     const context = await (await startChromium(t)).newContext()

@@ -69,7 +69,8 @@ test.serial('a hidden tab does not poll, and catches up when it is shown', async
   await callApi(a, '/messages', { topic: 'lamp', payload: 'switched on' })
   await tab.evaluate(`location.hash = '#topics?topic=lamp'`)
   await until(`document.body.textContent.includes('Recent messages')`)
-  // The tree's event stream still updates, which proves that the page had a chance to poll.
+  // Connect a client, and wait until the page's event stream shows it. This proves that the hidden page is still
+  // running, and so could have polled.
   await mqttAt(t, a, 'other')
   await until(`document.body.textContent.includes('1 client')`)
   t.false(

@@ -9,7 +9,7 @@ import { blocksOf, readPage, stepsOf, untilPrinted, Walkthrough } from '../suppo
 
 const [section = ''] = /^## Behind nginx$[^]*?(?=^## )/m.exec(readPage('docs/operate/deployment.md')) ?? []
 const config = blocksOf(section, 'text')[0]![1]!
-/** `jwp up` takes no configuration file. */
+/** The guide's YAML settings converted to flags, because `jwp up` takes no configuration file. */
 const flags = blocksOf(section, 'yaml')[0]![1]!
   .replace(/^(.*): false$/gm, '--no-$1')
   .replace(/^(.*): /gm, '--$1 ')

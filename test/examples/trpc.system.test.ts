@@ -88,7 +88,7 @@ test('a tRPC client that reconnects at another process gets exactly what it miss
   const client = new ExampleProgram(cluster, 'trpc/client.js', ...ports.map(String))
   await client.shows(/^subscribed/)
 
-  // The client has not received any message yet.
+  // Kill the tRPC process before the client has received any message. The client must still resume without a gap.
   await first.kill()
   await publish('1')
   const second = await startTrpc(cluster, 'b', ports[1])

@@ -61,7 +61,8 @@ test('a process-spawning test file that fails and then passes its rerun is repor
     t,
     {
       'test/dist/cluster.js': startsProcesses,
-      // The tests of `asserts` are synchronous, but it must not share a process with `steady`.
+      // The runner groups synchronous test files into one process. The file `asserts` is synchronous, but imports a
+      // helper that starts processes, so it must not be grouped with `steady`.
       ...testFile('asserts', `import './cluster.js'\n${failsOnce}\ntest('other', (t) => t.pass())`),
       ...testFile(
         'dies',

@@ -1,6 +1,6 @@
 /**
- * Plays a sequence to one broker, and compares each step with the model. Both brokers are compared with the same model,
- * so they can differ from each other only by its named rules.
+ * Sends a packet sequence to one broker, and compares the result of each step with the model's prediction. JWP and
+ * Mosquitto are compared with the same model, so they can differ only in the ways listed in `rules.ts`.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inLanes } from './lines.js'
@@ -15,17 +15,26 @@ export interface Outcome {
   readonly difference: string | undefined
   readonly rules: ReadonlySet<RuleName>
   readonly comparedSteps: number
-  /** A step that races with a timer of the broker took so long that the timer may have won. */
+  /**
+   * Whether a step took so long that a broker timer may have fired during it. A difference may then be due to timing
+   * alone.
+   */
   readonly wasSlow: boolean
 }
 
 /** Mosquitto counts expiry in whole seconds, and checks it once a second. */
 const expiryWaitMs = 3_000
-/** JWP waits 500 ms for the previous connection of a session, and the shortest expiry is a second. */
+/**
+ * A step that takes longer than this may have raced with a broker timer. JWP waits 500 ms for a session's previous
+ * connection, and the shortest expiry is a second.
+ */
 const slowMs = 450
 /** A packet that is still missing after this many round trips through all servers is lost. */
 const maxRounds = 40
-/** A lost packet must also be missing for this long, since a lost member's shared messages wait for a backoff. */
+/**
+ * The minimum wait before a missing packet counts as lost. When a shared subscriber disconnects, its messages are
+ * redelivered only after a backoff.
+ */
 const lostAfterMs = 2_000
 
 let plays = 0

@@ -1,4 +1,7 @@
-/** Draws a sequence from a seed. Each has a few themes, so that related packets meet often. */
+/**
+ * Generates a random packet sequence from a seed. Each sequence uses only a few MQTT features, such as wills or
+ * retained messages, so that its packets often interact.
+ */
 import { Random } from '@jwp/protocol'
 import {
   clients,
@@ -30,7 +33,8 @@ class Generator {
     const shares = random.chance(0.2)
     this.#has = {
       shares,
-      // With limits, which member gets a shared message would decide when all later ones arrive.
+      // Never combine client limits such as Receive Maximum with shared subscriptions. The broker's free choice of
+      // member would then decide when all later messages arrive.
       limits: !shares && random.chance(0.45),
       overlaps: random.chance(0.35),
       retained: random.chance(0.5),
@@ -99,7 +103,8 @@ class Generator {
     if (this.#has.shares && kind < 94) return [this.#share()]
     return [
       ...(random.chance(0.25) ? [this.#acknowledge()] : []),
-      // Without SUBACK, nothing says whether a subscription precedes the messages before it, so it comes first.
+      // Subscribe before publishing. The client disconnects without waiting for SUBACK, so in the other order it would
+      // be undefined whether the subscription gets those messages.
       ...(random.chance(0.2) ? [this.#subscription()] : []),
       ...(random.chance(0.25) ? this.#publishes(client) : []),
       {

@@ -1,5 +1,6 @@
 /**
- * A client's received packets as comparable text. Each line starts with its lane, and order matters only within a lane.
+ * Formats a client's received packets as lines of text for comparison. The first word of a line is its category (lane).
+ * Order is compared only among lines of the same lane.
  */
 import type { Message } from './steps.js'
 
@@ -20,7 +21,10 @@ export const payloadOf = ({ n, isEmpty }: Message): string => (isEmpty === true 
 export const nameOf = ({ topic, payload }: Pick<Arrival, 'payload' | 'topic'>): string =>
   `${topic}=${payload}`
 
-/** MQTT-4.6.0-5 orders messages only within a QoS, and section 4.8.2 orders no shared ones. */
+/**
+ * Formats a received message. QoS 0, QoS 1 or 2, and shared messages go into separate lanes. MQTT-4.6.0-5 guarantees
+ * order only within a QoS, and section 4.8.2 guarantees none for shared subscriptions.
+ */
 export function lineOf(arrival: Arrival): string {
   const { topic, qos, retain, dup, identifiers, expiry, hasProperties } = arrival
   return [
@@ -37,7 +41,10 @@ export function lineOf(arrival: Arrival): string {
     .join(' ')
 }
 
-/** The sort key of a line. Shared messages have no order, nor do the ends of two connections in a takeover. */
+/**
+ * The sort key of a line: normally its first word, which keeps the arrival order within a lane. Shared messages, and
+ * the closing of two connections in a takeover, have no defined order, so they sort by the whole line.
+ */
 const keyOf = (line: string): string => (/^(shared|end)/.test(line) ? line : line.split(' ')[0]!)
 
 export const inLanes = (lines: readonly string[]): string[] =>

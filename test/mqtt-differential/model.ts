@@ -23,7 +23,10 @@ interface Delivery {
   readonly retain: boolean
   readonly identifiers: readonly number[]
   readonly isShared: boolean
-  /** The message is shared, and its subscription has had a member ever since it was published. */
+  /**
+   * Whether the message belongs to a shared subscription that has had at least one member ever since the message was
+   * published.
+   */
   hasGroup: boolean
   state: 'queued' | 'sent' | 'received'
   /** The message's PUBLISH or PUBREL has been sent on the current connection. */
@@ -50,7 +53,10 @@ const nameIn = ({ message }: Pick<Delivery, 'message'>): string =>
 export class Model {
   /** The rules that have changed a prediction. */
   readonly used = new Set<RuleName>()
-  /** A fault with unpredictable effects has struck, so the rest of the sequence says nothing about this broker. */
+  /**
+   * Whether the sequence has triggered a known broker bug whose effects the model cannot predict. The remaining steps
+   * are then not compared.
+   */
   isSpoilt = false
   readonly #sessions = new Map<number, Session>()
   /** Retained messages, in the order of their topics' first use. */
@@ -65,7 +71,9 @@ export class Model {
 
   constructor(private readonly broker: Broker) {}
 
-  /** The number of lines that the step must bring. */
+  /**
+   * The number of lines (received packets and connection closes) that the current step must produce, over all clients.
+   */
   get expectedCount(): number {
     return this.#lines.flat().length + (this.#takers.length > 0 ? this.#jobs.length : 0)
   }
@@ -91,7 +99,11 @@ export class Model {
     this.#step = undefined
   }
 
-  /** A few seconds pass. @param seen as for `expected`: a shared message that has a member is sent before it expires */
+  /**
+   * Models a wait of a few seconds, in which all short expiries and will delays run out. Shared messages that a
+   * connected member can take are delivered first.
+   * @param seen as for `expected`
+   */
   expire(seen: readonly (readonly string[])[]): void {
     this.expected(seen)
     for (const message of this.#publishedAt.keys()) if (this.#isShort(message)) this.#expired.add(message)
@@ -103,7 +115,11 @@ export class Model {
     this.#sendAll()
   }
 
-  /** @param seen tells which member has got each shared message. @returns the lines of the step, by client */
+  /**
+   * Returns the lines that each client should have received in this step.
+   * @param seen the lines actually received. A broker may give a shared message to any member, so the model adopts the
+   * choice that it finds here
+   */
   expected(seen: readonly (readonly string[])[]): string[][] {
     const takers = this.#takers
     for (const message of takers.length > 0 ? this.#jobs.splice(0) : []) {

@@ -43,8 +43,8 @@ export class Player {
   ) {}
 
   /**
-   * Sends the step and waits for the server to handle it. If the client closes without waiting, the returned function
-   * reports whether the server has done so.
+   * Sends the step's packets, and waits until the server has handled them. A client that closes its socket at once
+   * cannot wait for that, so the caller polls the returned function until it is true.
    */
   async play(step: Step): Promise<() => boolean> {
     const [first] = step.actions
@@ -59,7 +59,10 @@ export class Player {
     return marker?.isSeen ?? (() => true)
   }
 
-  /** UNSUBACK follows the effects of all earlier packets, which PINGRESP need not. */
+  /**
+   * Waits until the server has handled all earlier packets, by sending a dummy UNSUBSCRIBE. PINGREQ would not do,
+   * because PINGRESP may overtake the effects of earlier packets.
+   */
   async barrier(): Promise<void> {
     if (this.#wire === undefined || this.#wire.isClosed) return
     const before = this.#barriers
@@ -212,7 +215,7 @@ export class Player {
     return this.#wire!.connectPacket({
       clientId: `${this.prefix}-${this.client}`,
       clean,
-      // Mosquitto 2.0.11 refuses 0.
+      // Use a long keep-alive instead of disabling it, because Mosquitto 2.0.11 refuses a keep-alive of 0.
       keepalive: long,
       properties: {
         sessionExpiryInterval: expiry,

@@ -7,7 +7,10 @@ export type Broker = 'jwp' | 'mosquitto'
 
 interface Rule {
   readonly of: Broker
-  /** `deviation`: a row of the table in docs/build/mqtt.md. */
+  /**
+   * `allowed`: MQTT permits the behaviour. `deviation`: JWP departs from MQTT, as listed in docs/build/mqtt.md.
+   * `fault`: a bug in Mosquitto.
+   */
   readonly is: 'allowed' | 'deviation' | 'fault'
   readonly source: string
 }

@@ -25,7 +25,11 @@ function* smallerThan(steps: readonly Step[]): Generator<readonly Step[]> {
         )
 }
 
-/** @param fails is called for several candidates at once. @param untilMs by `performance.now` */
+/**
+ * Returns the smallest failing sequence that can be found before the deadline.
+ * @param fails tests a candidate sequence, and is called for several candidates concurrently
+ * @param untilMs the deadline, as a `performance.now()` value
+ */
 export async function shrink(
   failing: readonly Step[],
   fails: (steps: readonly Step[]) => Promise<boolean>,

@@ -1,4 +1,7 @@
-/** What the clients of one sequence do. Times are in seconds: 600 never ends within a sequence, and 0 or 1 always does. */
+/**
+ * The actions that clients can take in a test sequence. Expiries and delays are in seconds. A value of 600 never runs
+ * out during a sequence, while 0 or 1 always does.
+ */
 import type { Version } from '../support/raw-mqtt.js'
 
 export type QoS = 0 | 1 | 2
@@ -54,9 +57,13 @@ export type Action =
   | ({ readonly does: 'publish'; readonly holds?: boolean } & Message)
   /** Repeats the PUBLISH, or sends the PUBREL, of an unreleased QoS 2 message. */
   | ({ readonly does: 'resend' | 'release' } & Message)
-  /** `first` and `last` are among the unshared messages, and `last` only at QoS 1. Only `all` answers PUBREL. */
+  /**
+   * Acknowledges received messages. `first` and `last` pick the oldest or newest unacknowledged message outside shared
+   * subscriptions, `last` only if it has QoS 1. `messages` acknowledges every message, and `all` also answers every
+   * PUBREL.
+   */
   | { readonly does: 'acknowledge'; readonly which: 'first' | 'last' | 'messages' | 'all' }
-  /** `isHasty`: the client closes without waiting for anything. */
+  /** Sends DISCONNECT. With `isHasty`, the client then closes its socket without waiting for any reply. */
   | {
       readonly does: 'disconnect'
       readonly keepsWill?: boolean

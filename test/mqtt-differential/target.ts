@@ -7,7 +7,10 @@ const topic = 'markers'
 
 export class Target {
   readonly #observers: { readonly wire: Wire; readonly seen: Set<string>; isSubscribed: boolean }[]
-  /** Per server, the next marker round trip. All sequences share it until it is sent. */
+  /**
+   * For each server, the pending result of `round` whose marker message has not been sent yet. Concurrent callers share
+   * it.
+   */
   readonly #next = new Map<number, Promise<void>>()
   #markers = 0
 
@@ -49,7 +52,10 @@ export class Target {
     }
   }
 
-  /** Resolves once every server has applied all that this one has accepted so far. */
+  /**
+   * Publishes a marker message at `server`, and resolves once every server has delivered it. By then, they have all
+   * applied everything that `server` accepted earlier.
+   */
   round(server: number): Promise<void> {
     const at = server % this.ports.length
     const round = this.#next.get(at) ?? this.#round(at)

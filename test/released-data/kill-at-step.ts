@@ -17,6 +17,6 @@ function countCalls(module: object, name: string): void {
 }
 
 for (const name of ['mkdirSync', 'ftruncateSync', 'linkSync', 'renameSync', 'rmSync']) countCalls(fs, name)
-// A migration yields after each transaction.
+// A migration calls `setImmediate` after each transaction, so this makes every transaction a step.
 countCalls(timers, 'setImmediate')
 syncBuiltinESMExports()

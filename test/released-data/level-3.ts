@@ -4,7 +4,10 @@ import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
 
-/** The data is written twice: the first set has left the log for the tables and the history, the second is in the log. */
+/**
+ * The data is written twice. The `old` set is dropped from the log, so that it exists only in the state tables and the
+ * history. The `new` set stays in the log.
+ */
 export const sets = ['old', 'new'] as const
 export type DataSet = (typeof sets)[number]
 

@@ -64,7 +64,8 @@ test.serial(
     const file = join(cluster.folder, 'clock.json')
     const ceiling = (): number => (JSON.parse(readFileSync(file, 'utf8')) as { ceiling: number }).ceiling
     const released = ceiling()
-    // With the wall clock in the past, only the file can keep timestamps from repeating.
+    // Set the clock server's wall clock far back, so that only the ceiling in its file can keep timestamps from
+    // repeating.
     const setBack = encodeURIComponent('const { now } = Date, by = now() - 1e12; Date.now = () => now() - by')
     await cluster.startClock({ NODE_OPTIONS: `--import=data:text/javascript,${setBack}` })
     const { port } = await cluster.startServer('n')

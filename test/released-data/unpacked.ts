@@ -73,7 +73,8 @@ export class Unpacked {
     if (isFormat1) facts.putSync('contacts', encodeRecord(await moved(read('contacts') as Address[])))
     await root.close()
     if (isFormat1) return
-    // Later formats may have their contacts in the journal.
+    // In later formats the newest contacts may be in the journal rather than in LMDB, so update them through
+    // `DiskStore`.
     const store = await DiskStore.open({ path, sync: false }, () => Promise.resolve())
     store.begin(
       { name: asServerName(server), host: 'localhost', port: 0, secret: store.secret! },

@@ -108,7 +108,8 @@ async function writeFixture(name: string): Promise<void> {
   const clockArgv = ['clock', '-lp', String(clockPort), '--file', join(out, 'clock.json')]
   cluster.clock = cluster.start('clock', clockPort, clockArgv, {}, { program })
 
-  // The first run compacts its log, so that one account exists only in the tables below the log.
+  // Run the servers with a short retention first. Ann's registration is then dropped from the log, and her account
+  // exists only in the stored state tables.
   await startServers(['--retention-age', '1s', ...(flags['level-3'] ? ['--backlog-age', '36500d'] : [])])
   await register('ann')
   if (flags['level-3']) {

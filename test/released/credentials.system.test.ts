@@ -48,7 +48,8 @@ test('login tickets work in both directions during a rolling upgrade from releas
   await cluster.startServer('b', 'a')
   const login = { servers: `localhost:${port}`, username: 'ann', secret: 'horse' }
   await register(login)
-  // A server that has just joined may not be in the client's list yet when its parent is killed.
+  // Give the client the addresses of c and d in advance. It might not learn of a newly joined server before its own
+  // server is killed.
   const later = [await cluster.portFor('c'), await cluster.portFor('d')].map((each) => `localhost:${each}`)
   const ann = await released.connect({ ...login, servers: [login.servers, ...later] })
   t.teardown(() => ann.close({ now: true }))

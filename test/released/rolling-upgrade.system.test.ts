@@ -59,7 +59,8 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   await replace('b', 'a')
   await replace('a')
   if (speaks === 1) {
-    // No old server is left, but a rollback must stay possible.
+    // All servers are upgraded, but the feature level must not rise by itself, since that would prevent a rollback. A
+    // password change needs level 2, so it is still refused.
     const account = { servers: [`localhost:${cluster.server('a').port}`], username: 'ann', secret: 'horse' }
     await register(account)
     const ann = await connect(account)

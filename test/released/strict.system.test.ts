@@ -37,7 +37,7 @@ test.serial('rolling upgrade of a strict cluster and its clock from release 8731
   await replace('b', 'a')
   await replace('c', 'a')
   await replace('a', 'b')
-  // The new clock continues from the record that the old one has stored.
+  // Upgrade the clock server. It must continue from the term and membership that the old release has stored.
   cluster.clock.child.kill('SIGKILL')
   await cluster.clock.ended
   await cluster.startClock()

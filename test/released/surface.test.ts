@@ -1,4 +1,7 @@
-/** Everything that a release offered, as listed in `surface-COMMIT.json`, is still offered, and nothing by accident. */
+/**
+ * Every public name of each release, as listed in `surface-COMMIT.json`, must still exist. New exports must be listed
+ * explicitly, so that none becomes public by accident.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -28,7 +31,7 @@ const additions: Surface = {
   '@jwp/socket.io-adapter': ['ClusterAdapter', 'Emitter', 'createEmitter'],
 }
 
-/** Every release reads these from /proc, so none has offered them on another system. */
+/** These metrics and status fields come from /proc, so every release has provided them only on Linux. */
 const onlyOnLinux = [
   'process_max_fds gauge',
   'process_heap_bytes gauge',

@@ -150,7 +150,8 @@ test.serial(
       await users('unban', name)
       await (await logIn({ tls })).close()
     }
-    // At this point, the certificate login has taken over the deleted username.
+    // The account `ban-first` was deleted, and a certificate login has used its name since. Adding and deleting a
+    // password account of that name must still work.
     const secret = /password for \S+ (\S+)/.exec(await users('add', 'ban-first'))![1]
     t.is((await logIn({ tls: { ca }, username: 'ban-first', secret })).username, 'ban-first')
     await users('delete', 'ban-first')

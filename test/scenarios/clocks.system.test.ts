@@ -168,7 +168,7 @@ test.serial(
     await put(etcd, JSON.stringify(gone))
     const cluster = new RealCluster(t)
     const clocks = new ClockGroup(cluster, etcd.url, 2)
-    // The lease is longer than this test would wait.
+    // The lease outlasts this test's wait for a new leader, so c2 can take over in time only if c1 releases it.
     await clocks.start('c1', ['--lease', '60s'])
     await clocks.untilLed(['c1'])
     await clocks.start('c2')

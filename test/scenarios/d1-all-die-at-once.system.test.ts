@@ -36,7 +36,10 @@ test('D1: after kill -9 of all processes at once, acknowledged messages are deli
   await workload.assertDelivery({ wasPartitioned })
 })
 
-/** On a busy machine a process may take seconds to start: another server may have founded a tree before it was up. */
+/**
+ * Whether a server became root before all servers were listening, which counts as a partition. This can happen on a
+ * busy machine, where a process may take seconds to start.
+ */
 function someCameTooLate(servers: readonly JwpProcess[]): boolean {
   const timesOf = (words: RegExp): string[] =>
     servers.flatMap((server) =>

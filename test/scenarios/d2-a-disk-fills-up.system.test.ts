@@ -10,8 +10,8 @@ import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 
 /**
- * Limits each file to 8 MiB, the initial size of the two journal files. Only a journal's last write can extend past
- * that, which long messages cause within seconds.
+ * Simulates a full disk by limiting each file to 8 MiB, the initial size of the two journal files. The write that fills
+ * a journal extends past that size and fails. With long messages, this happens within seconds.
  */
 const fileLimitKib = 8_192
 const paddingBytes = 20_000

@@ -1,4 +1,7 @@
-/** The first server restarts empty, with its old flags. What it accepts meanwhile is checked against the cluster's rules. */
+/**
+ * The cluster's first server loses its data and restarts with the same flags, so it runs alone without accounts or
+ * ACLs. When it rejoins, everything that it accepted meanwhile is checked against the cluster's rules.
+ */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, register } from '@jwp/client'
@@ -110,7 +113,7 @@ test.serial(
     const { cluster } = fixture
     await fixture.begin()
     await fixture.emptyFirst()
-    // A second empty server, which joins the first.
+    // Attach a second empty server to the wiped server a.
     await fixture.start('d', 'a')
 
     const ann = await fixture.logIn('a', 'ann', { device: 'phone' })
@@ -123,7 +126,7 @@ test.serial(
     await publish(await fixture.logIn('d', 'carl'), 'open/carl', 'secret/carl')
     const library = await connect({ servers: [`localhost:${fixture.port('a')}`], broadcasts: false })
     t.teardown(() => library.close({ now: true }))
-    // More entries than the cluster's log has.
+    // Make the wiped server's log longer than the cluster's. The cluster's log must still win the merge.
     await Promise.all(numbers(0, 500).map((n) => library.send({ n }, { topic: 'flood' })))
     await library.send({}, { topic: 'open/library' })
     const device = { clientId: 'sensor', clean: false, properties: { sessionExpiryInterval: 600 } }
@@ -148,7 +151,8 @@ test.serial(
     t.regex(cluster.server('a').printed(), /joined an older cluster, and discarded \d+ messages of .*"ann"/)
     await library.send({}, { topic: 'open/library' })
 
-    // A later will with the same delay shows that the denied one has had its time.
+    // Trigger an allowed will with the same delay. Once it is published, the earlier, denied will would have been
+    // published too.
     const witness = new RawMqtt(t, fixture.port('b'), 5)
     await witness.connect({ ...device, clientId: 'witness', will: { ...delayed, topic: 'open/witness' } })
     witness.socket.destroy()

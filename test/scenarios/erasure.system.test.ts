@@ -30,7 +30,10 @@ async function startCluster(t: ExecutionContext, letters: readonly string[]) {
       )
       .filter((path) => holds(path, text))
       .map((path) => relative(cluster.folder, path))
-  /** Publishes secrets between messages that are kept, so that no segment is worth compacting. */
+  /**
+   * Publishes the secrets between larger messages that are kept. Removing the secrets then frees too little space to
+   * trigger a segment compaction, which would erase them as a side effect.
+   */
   const publish = async (topic: string, retain: boolean): Promise<void> => {
     const writer = await connect({ servers: [`localhost:${cluster.server('a').port}`], broadcasts: false })
     for (const n of numbers(0, 10)) {

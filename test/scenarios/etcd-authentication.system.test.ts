@@ -103,7 +103,8 @@ test('a token that has expired or predates a change of roles is replaced without
   for (const name of clocks.names) await clocks.start(name, loginFlags(cluster))
   await eventually('one clock is on standby', () => cluster.logs().includes('on standby'))
   await etcdctl(etcd, '--user root:root role add other')
-  // Each clock needs at most one login for that change. Further ones are due to expiry.
+  // The role change makes each of the two clocks log in again at most once. Waiting for four logins therefore also
+  // covers expired tokens.
   const expected = (await loginsAt(etcd)) + 4
   await eventually('the clocks have logged in again', async () => (await loginsAt(etcd)) >= expected)
   const leader = await clocks.untilLed()

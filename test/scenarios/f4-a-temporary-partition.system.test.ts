@@ -59,7 +59,8 @@ test('F4: a registered user whose server and program die logs in elsewhere, and 
 
   first.child.kill('SIGSTOP')
   await cluster.kill('b')
-  // Publish at once: half a second after her server dies, Ann counts as offline and her backlog stops growing.
+  // Publish at once. A message enters Ann's backlog only while she counts as online, which ends half a second after her
+  // server dies.
   await Promise.all([atA.send({ text: 'while apart' }), kill(first)])
   t.is((await cluster.status('c'))?.role, 'orphan', 'c waits as it was told')
   await untilOnline(atA, 'ann', false)

@@ -1,6 +1,7 @@
 /**
- * One flipped bit in any kind of file ends in a refusal, a repair, no effect, or damage to one chunk that is known as
- * such. `JWP_FLIPS` sets the number of flips per kind of file, and `JWP_FLIPS_SEED` their seed.
+ * A single flipped bit in any kind of file must never corrupt data silently. The file is refused or repaired, the flip
+ * has no effect, or one history chunk is reported as damaged.
+ * `JWP_FLIPS` sets the number of flips per kind of file, and `JWP_FLIPS_SEED` their seed.
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -20,7 +20,7 @@ async function metricLines(port: number, name: string): Promise<string[]> {
 test('groups are listed, measured and deleted at a server that has none of their members', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
-  // The worker neither answers PING nor renews its lease while the commands run.
+  // Use a long client timeout and a long lease, because the test's worker neither answers PING nor renews its lease.
   const a = await cluster.startServer('a', undefined, ['--no-balance', '--client-silence', '10min'])
   const b = await cluster.startServer('b', 'a', ['--no-balance'])
   await cluster.untilOneTree('a', 'b')

@@ -17,7 +17,8 @@ test('a root replaces a hanging connection to its clock', async (t) => {
   const untilMode = (wanted: string): Promise<true> =>
     eventually(`the root's time is ${wanted}`, async () => {
       client.send({ command: 'ACTIVITY_MESSAGE', activity: { n: ++n } })
-      // A new root reports clock time even before it has connected.
+      // A new root reports the mode `clock` even before it has connected to the clock server, so also require a
+      // connection.
       const isPossible = wanted === 'hybrid' || relay.connections > 0
       return isPossible && (await cluster.status('a'))?.clock.mode === wanted ? true : undefined
     })

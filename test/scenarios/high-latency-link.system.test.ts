@@ -6,7 +6,10 @@ import { flood } from '../support/flood.js'
 import { DelayRelay } from '../support/delay-relay.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-/** Longer than a new server waits for an answer before it founds its own cluster. */
+/**
+ * How long the test waits for a partitioned server to become root. It exceeds the time for which a new server waits for
+ * its parent.
+ */
 const defaultLimitMs = 120_000
 
 for (const oneWayMs of [70, 200]) {

@@ -109,6 +109,7 @@ test('a lone server keeps delivering while its first child, not yet healthy, fet
     if (state.hasJoined) answers.push(await health())
   }
   await joining
-  // Two "catching up" answers prove that a message was committed between them.
+  // The loop waits for a publish between health checks. Two "catching up" answers therefore prove that a message was
+  // committed while b was still fetching the log.
   t.true(answers.filter((answer) => answer === 'catching up with the log\n').length >= 2)
 })

@@ -70,7 +70,7 @@ test.serial('without a peer, flipped bits cost only the messages of a damaged ch
       writeSync(file, Buffer.of(bytes[at + text.length - 1]! ^ 4), 0, 1, at + text.length - 1)
     closeSync(file)
   }
-  // The keys of `by-topic`, which begin with the topic's length.
+  // Corrupt this topic's keys in the `by-topic` index. Each key starts with the topic's length (11) in two bytes.
   flipEach('data.mdb', '\0\x0bchat/room-1', Infinity)
   t.deepEqual(await chat.read('a'), { numbers: all })
   t.regex(cluster.server('a').printed(), /history index in .* was corrupt \(.*\) and has been repaired/)

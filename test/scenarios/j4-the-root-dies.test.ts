@@ -1,6 +1,6 @@
 /**
- * J4: kill the root. The heir with the longest log takes over, or the first heir on a tie. No acknowledged message is
- * lost.
+ * J4: kill the root. Its in-sync child with the longest log takes over, and the order of succession breaks ties. No
+ * acknowledged message is lost.
  */
 import test from 'ava'
 import { eventually } from '@jwp/transport'

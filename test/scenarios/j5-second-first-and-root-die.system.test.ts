@@ -1,4 +1,7 @@
-/** J5: the second server added dies, then the first, then the root. This order is a known bug of one source design. */
+/**
+ * J5: the root's second child dies, then its first child, then the root. This order triggers a known bug in one of the
+ * designs that JWP is based on.
+ */
 import test from 'ava'
 import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'

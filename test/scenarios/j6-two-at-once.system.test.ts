@@ -1,4 +1,4 @@
-/** J6: two servers die at once: a server and its parent, or the root and its heir. */
+/** J6: two servers die at once: a server and its parent, or the root and its designated successor. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { Workload } from '../support/workload.js'

@@ -61,7 +61,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
       const answer = await new LineClient(t, b.port).ask({
         command: 'LOGIN',
         ...{ username: 'aaron', secret },
-        // A client that resumes with a position need not wait for its own login entry.
+        // Resume a session. A fresh login would have to wait until its login entry reaches b's lagging log.
         ...{ features: ['resume'], resume: { session, publisher, lineage: [] } },
       })
       return String(answer['info']).startsWith('not decided') ? undefined : answer
@@ -71,7 +71,8 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   t.like(right, { command: 'LOGIN_SUCCESS', info: 'logged in as user aaron' })
   t.deepEqual(wrong, { command: 'LOGIN_FAILED', info: 'wrong secret for aaron', code: 'bad-credentials' })
 
-  // The client's message must wait until the server has the ACLs at the end of the log.
+  // The deny rule for this topic is in the part of the log that b still lacks. Server b must hold the client's message
+  // until it has caught up, and then refuse it.
   const early = new LineClient(t, b.port)
   early.send({
     command: 'LOGIN',
@@ -85,7 +86,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   early.send({ command: 'ACTIVITY_MESSAGE', topic: 'secret/x', activity: {} })
 
   relay.unthrottle()
-  // On a slow machine the wait runs out first.
+  // On a slow machine, the message times out before b has caught up, and is refused as `unavailable`.
   await eventually('the message is refused', () =>
     early.lines.some(({ code }) => code === 'forbidden' || code === 'unavailable'),
   )

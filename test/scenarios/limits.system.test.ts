@@ -99,7 +99,8 @@ test('an MQTT client stays connected while the rate limit pauses it beyond its k
   const closed = new Promise((resolve) => client.once('close', () => resolve('closed')))
   const startedMs = performance.now()
   const publish = (): Promise<unknown> => client.publishAsync('t', 'x', { qos: 1 })
-  // The pause for a burst begins after the next read.
+  // The server pauses a client for a burst only after its next socket read. Two more messages follow the burst, so that
+  // the last one has to wait out the pause.
   const published = Promise.all(Array.from({ length: 180 }, publish))
     .then(publish)
     .then(publish)

@@ -1,11 +1,11 @@
-/** A session waits for an absent server only if it needs a message that the running ones lack. */
+/** A resumed MQTT session waits for a server that is down only if it needs a message that no running server has. */
 import { join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('acknowledged messages that have expired behind an unacknowledged one do not stall a session', async (t) => {
+test('a session with an unacknowledged message does not wait for a dead server to supply later messages that it has already acknowledged', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   for (const letter of ['a', 'b']) {

@@ -108,7 +108,8 @@ test.serial('a bridge loses nothing at QoS 1 and has no echo while its server is
   await centre.until('both/ready 1')
   const all = Array.from({ length: 40 }, (_, k) => k + 1)
   for (const n of all.map(String)) {
-    // Mosquitto itself sends back what it has retained of an outgoing topic, whenever it reconnects.
+    // Do not retain `both/down`. Whenever Mosquitto reconnects, it sends its retained messages on outgoing topics back
+    // over the bridge, which would look like an echo.
     const sent = [
       site.publish('both/up', n, true),
       centre.publish('both/down', n),

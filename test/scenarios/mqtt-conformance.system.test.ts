@@ -14,7 +14,7 @@ const ports = { jwp: 0, mosquitto: 0 }
 const teardowns: (() => unknown)[] = []
 
 test.before(async (t) => {
-  // Hooks have no teardown.
+  // ava's hooks have no `t.teardown`, so give the cluster a fake context that collects its teardowns for `test.after`.
   const whole = {
     passed: true,
     teardown: (end: () => unknown) => teardowns.push(end),
@@ -374,7 +374,8 @@ check(
     const publisher = await open({ keepalive: 2 })
     for (const seconds of [1, 100])
       await publisher.publish(own, String(seconds), { properties: { messageExpiryInterval: seconds } })
-    // The broker's own clock has then advanced by three seconds.
+    // Wait until the broker closes the publisher for exceeding its keep-alive. That takes three seconds by the broker's
+    // own clock, so the first message has expired.
     await publisher.closed()
     const { payload, properties } = await (await open(session)).take('publish')
     return [payload.toString(), properties!.messageExpiryInterval! < 100]
@@ -610,7 +611,7 @@ for (const qos of [1, 2] as const)
         }
       }
       client.socket.on('data', answer)
-      // Mosquitto allows 20 messages in flight.
+      // Keep 16 messages in flight, which is below Mosquitto's limit of 20.
       for (let k = 0; k < 16; k++) publishNext()
       for (let goal = 250; goal <= 5_000; goal += 250)
         await eventually(

@@ -49,7 +49,8 @@ test("while servers are killed, MQTT clients lose nothing at QoS 1, get no dupli
     await until(`${clientId} is connected`, () => client.connected)
     return client
   }
-  // Three clients of each kind, so that every server gets some.
+  // The MQTT versions of three subscribers, and of three publishers per QoS. With three of each, every server gets
+  // some.
   const versions = [4, 5, 4] as const
   const received = versions.map(() => new Map<string, number[]>())
   for (const [k, version] of versions.entries()) {

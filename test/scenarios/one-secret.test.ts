@@ -1,4 +1,4 @@
-/** One secret for a whole cluster, given with -s alone, as in two of the source designs. */
+/** A whole cluster can share one secret, given only with -s, as in two of the designs that JWP is based on. */
 import test from 'ava'
 import { eventually, freePort } from '@jwp/transport'
 import { join } from 'node:path'

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
 const bench = fileURLToPath(new URL('../../../bench/dist/main.js', import.meta.url))
-/** Peers are measured on Linux only. */
+/** The comparison with other systems runs only on Linux. */
 const onLinux = process.platform === 'linux' ? test : test.skip
 
 /** Measures one row briefly, and returns its table. */

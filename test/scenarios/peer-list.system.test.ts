@@ -6,7 +6,7 @@ import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 async function startPeer(cluster: RealCluster, letter: string, peers: string): Promise<JwpProcess> {
   const port = await cluster.portFor(letter)
-  // The servers advertise localhost.
+  // The peer list uses 127.0.0.1, so its addresses differ from the `localhost` that the servers advertise.
   const list = await Promise.all([...peers].map(async (each) => `127.0.0.1:${await cluster.portFor(each)}`))
   const argv = ['server', '-lp', String(port), '--name', letter]
   const server = cluster.start(letter, port, argv, { JWP_SECRET: 'shared', JWP_PEERS: `${list.join(', ')},` })
@@ -14,7 +14,10 @@ async function startPeer(cluster: RealCluster, letter: string, peers: string): P
   return server
 }
 
-/** The findings of kind `wrong`, except for the clock, which these tests do without. */
+/**
+ * Runs `jwp doctor`, and returns its findings of kind `wrong`. Findings about the clock server are omitted, because
+ * these tests run none.
+ */
 async function doctor(t: ExecutionContext, cluster: RealCluster, letter: string): Promise<string> {
   const command = cluster.start('doctor', 0, ['doctor', String(cluster.server(letter).port), '--json'])
   await command.ended
@@ -46,7 +49,7 @@ test.serial(
     t.is(cluster.logs().match(/became root/g)?.length, 1)
     t.is(await doctor(t, cluster, 'b'), '')
 
-    // An empty server needs only one peer that has the cluster.
+    // A server that restarts without data need not wait for all peers, if one reachable peer is already in the cluster.
     await cluster.kill('a', 'c')
     const emptied = await startPeer(cluster, 'a', 'abc')
     t.is(await cluster.untilOneTree('a', 'b'), 'b')

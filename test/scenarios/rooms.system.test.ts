@@ -70,7 +70,8 @@ test.serial(
       else [...cluster.servers.values()].find((each) => each.port === port)!.child.kill(how)
       await eventually(`the member has moved after ${how}`, () => (mover.server?.port ?? port) !== port)
     }
-    // Once the dead member has left, the grace periods of all earlier moves are over too.
+    // The dead member is removed only after its grace period. By then, any wrong leave event caused by the earlier
+    // server changes would have appeared too.
     await eventually('the dead member has left', () => events.every(({ length }) => length >= 2))
     await own.set('last')
     await eventually('the last state is seen', () => statesOf(seen) === 'last')

@@ -26,6 +26,7 @@ test('after SIGTERM to all servers at once, acknowledged messages are delivered 
     await cluster.untilOneTree(...letters)
     await workload.untilAcknowledged(100)
   }
-  // The server that ends last, or starts first, may have ordered alone for a moment.
+  // Do not check the total order: the last server to stop, or the first to start, may briefly have been a root on its
+  // own, as in a partition.
   await workload.assertDelivery({ wasPartitioned: true })
 })

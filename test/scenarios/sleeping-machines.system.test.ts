@@ -69,7 +69,8 @@ test('without a clock server, timestamps jump forward after a suspend, and do no
   const back = aheadOfUs(await stamps.next())
   t.true(isAbout(back, hourMs), String(back))
 
-  // This jump only catches up with the log's time, so the hour must not be added twice.
+  // Timestamps are already an hour ahead. This jump only brings the wall clock level with them, so they must not
+  // advance by another hour.
   machine.sleep(a, hourMs)
   await eventually('it says so again', () =>
     [...a.printed().matchAll(/wall clock jumped forward by/g)].length === 2 ? true : undefined,

@@ -123,7 +123,8 @@ test('a reader that falls behind the retention learns the exact number of messag
   await eventually('a client reads on behind the gap', () =>
     placed.got.at(-1) === published ? true : undefined,
   )
-  // The kernel's socket buffers may accept more data meanwhile, which causes a second gap.
+  // There may be several gaps: the kernel's socket buffers can accept more messages while the client is not reading,
+  // which splits the missed range.
   const told = placed.otherLines.filter((line) => line['command'] === 'GAP')
   const kept: number[] = []
   let missedInAll = 0

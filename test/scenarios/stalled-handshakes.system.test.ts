@@ -84,8 +84,8 @@ function mostSockets(): number {
 
 for (const [what, first, comingBack] of [
   ['an incomplete TLS record', () => Buffer.from('160301020001', 'hex'), 4],
-  // A peer that reconnects at once competes for each handshake slot with all others from its address. The server cannot
-  // tell them apart, so it cannot prefer one.
+  // These stalled connections are not reopened when the server closes them. They would compete for every handshake slot
+  // with the legitimate peers, which have the same address and so look the same to the server.
   ['a ClientHello followed by silence', clientHello, 0],
 ] as const)
   test.serial(

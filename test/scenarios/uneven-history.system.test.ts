@@ -116,7 +116,8 @@ test('jobs whose history file is missing wait for a late-starting server that ha
   await start('a')
   await cluster.untilShape('a')
   const done = work(await connectTo(t, cluster, 'a'), count)
-  // The absence is the fault under test: it outlasts the wait for servers that only reattach.
+  // Keep b down for longer than the short time that a server allows for its neighbours to reattach. This delay is the
+  // fault under test.
   await setTimeout(8_000)
   await start('b', 'a')
   t.deepEqual(await done, numbers(count))
@@ -156,7 +157,8 @@ test('a device and an MQTT session wait for a restarting server that has their b
   const gaps: unknown[] = []
   phone.on('gap', (gap) => gaps.push(gap))
   const backlog = phone.subscribe('jobs/#', { durable: true })
-  // The absence is the fault under test: it outlasts the wait for servers that only reattach.
+  // Keep b down for longer than the short time that a server allows for its neighbours to reattach. This delay is the
+  // fault under test.
   await setTimeout(7_000)
   await cluster.startServer('b', 'a', flags('b'))
   await until('the session has all', () => received.length >= count)
@@ -177,7 +179,7 @@ test('a drain waits until a new server has copied the jobs that only the drained
   const text = 'x'.repeat(5_000)
   await Promise.all(numbers(count).map((n) => producer.send({ n, text }, { topic: `jobs/${n % 50}` })))
   await until('the jobs are archived', async () => (await cluster.status('a'))!.log.first > count - 500)
-  // Live traffic slows the copy down.
+  // Keep publishing: live traffic slows down the history copy, so that it is still running when the drain starts.
   const ticks = setInterval(() => void producer.send({}, { topic: 'tick' }).catch(() => undefined), 20)
   t.teardown(() => clearInterval(ticks))
 

@@ -41,7 +41,7 @@ test('after all servers crash and restart, only users who reconnected are online
 
   await publisher.send({ n: 1 })
   await eventually('bob has the first', () => numbersOf(bob).length === 1 || undefined)
-  // Bob is connected while the second message comes into the log, and cannot have got it.
+  // Pause Bob's server, so that message 2 is logged while Bob counts as connected but cannot reach him.
   c.child.kill('SIGSTOP')
   await publisher.send({ n: 2 })
   // When all servers are killed, some of these messages are acknowledged, some in flight and some unsent.
@@ -64,8 +64,8 @@ test('after all servers crash and restart, only users who reconnected are online
   await untilOnline(publisher, 'bob', true)
   await publisher.send({ n: inBulk + 1 })
   await eventually('bob has the last one', () => numbersOf(next).at(-1) === inBulk + 1 || undefined)
-  // Message 1 may repeat, since it was delivered in the last second. Messages sent after Bob went offline are not in
-  // his backlog.
+  // Bob may get message 1 again, because it was written to him less than a second before his server stopped. Messages
+  // sent after he went offline are not in his backlog.
   const after = numbersOf(next).slice(0, -1)
   t.deepEqual(before, [1])
   t.true(after.includes(2) && after[0]! <= 2)

@@ -15,8 +15,8 @@ export const api = parse(
 ) as { paths: Record<string, Record<string, Operation>> }
 
 /**
- * The file leaves objects open for the fields of newer servers. Here, an undocumented field is an error, except in
- * objects that have `additionalProperties` or list no properties at all.
+ * Makes the schemas reject undocumented fields, which the OpenAPI file allows so that newer servers can add some.
+ * Objects that have `additionalProperties`, or list no properties at all, still accept any field.
  */
 function close(node: unknown): void {
   if (typeof node !== 'object' || node === null) return

@@ -19,7 +19,8 @@ export function ask(whom: { port: number; path: string; tls: boolean }): Promise
       response.on('end', () => resolve({ ok: response.statusCode === 200, text }))
       response.on('error', () => resolve(undefined))
     })
-    // A stopped process accepts connections, and the caller's own deadline passes only between two requests.
+    // A paused process accepts connections but never answers. Callers check their deadlines only between requests, so
+    // each request needs its own timeout.
     request.setTimeout(20_000, () => request.destroy())
     request.on('error', () => resolve(undefined))
   })

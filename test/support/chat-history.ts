@@ -38,7 +38,10 @@ export class ChatHistory {
     }
   }
 
-  /** The log drops messages only once their write is complete. */
+  /**
+   * Waits until the server has archived this many messages and dropped them from its log. The drop proves that the
+   * write to the archive is complete.
+   */
   async untilArchived(letter: string, messages: number): Promise<void> {
     await until(`${letter} has archived ${messages} messages`, async () => {
       const status = await this.cluster.status(letter)

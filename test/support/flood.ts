@@ -4,8 +4,8 @@ import { createInterface } from 'node:readline'
 
 const messagesPerWrite = 100
 /**
- * With `resume`, a client that falls behind the retention gets a gap. Without it, the server would close the connection
- * and lose the client's latest messages.
+ * The publisher requests `resume`, so that it only gets a gap notice if its reading falls behind the log's retention.
+ * Otherwise the server would close the connection, and the latest publishes would be lost.
  */
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume', 'topics'] }
 

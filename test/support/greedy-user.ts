@@ -54,7 +54,7 @@ export class GreedyUser {
     for (const socket of this.#sockets.splice(0)) socket.resetAndDestroy()
   }
 
-  /** Persistent sessions under new client ids, which go offline. */
+  /** Creates persistent MQTT sessions under new client ids, and disconnects each. */
   sessions(count: number, filters = 0): Promise<string | undefined> {
     return this.#repeat(count, filters === 0 ? 32 : 1, async () => {
       const { answers, send, refusal } = await this.#mqtt({
@@ -72,13 +72,16 @@ export class GreedyUser {
     })
   }
 
-  /** Clean connections that stay open. */
+  /** Opens MQTT connections with clean sessions, and keeps them open. */
   connections(count: number, willBytes = 0): Promise<string | undefined> {
     const will = willBytes === 0 ? {} : { will: { topic: 'will', payload: Buffer.alloc(willBytes, 'x') } }
     return this.#repeat(count, 32, async () => (await this.#mqtt(will)).refusal)
   }
 
-  /** Clean connections with the longest client id and, if it is ignored, password. */
+  /**
+   * Opens MQTT connections with 60 kB client ids. A user without a secret also sends a 60 kB password, which the server
+   * ignores.
+   */
   longIds(count: number): Promise<string | undefined> {
     const long = (): string => `${this.#name()}€${'x'.repeat(60_000)}`
     const credentials = () =>
@@ -90,7 +93,7 @@ export class GreedyUser {
     )
   }
 
-  /** Connections that define every topic alias. */
+  /** Opens MQTT connections that each define 256 topic aliases for long topics. */
   aliases(count: number): Promise<string | undefined> {
     return this.#repeat(count, 1, async () => {
       const { answers, send, refusal } = await this.#mqtt()
@@ -108,7 +111,7 @@ export class GreedyUser {
     })
   }
 
-  /** Event streams whose requests have a large header. */
+  /** Opens HTTP event streams, each with a 60 kB request header. */
   streams(count: number): Promise<string | undefined> {
     const login =
       this.secret === undefined ? '' : `authorization: Basic ${btoa(`${this.username}:${this.secret}`)}\r\n`
@@ -143,7 +146,7 @@ export class GreedyUser {
     )
   }
 
-  /** QoS 2 messages of persistent sessions that are never released. */
+  /** Publishes QoS 2 messages in persistent sessions, and never sends their PUBREL. */
   receipts(sessions: number, each = 1_000): Promise<string | undefined> {
     return this.#repeat(sessions, 1, async () => {
       const { answers, send, refusal } = await this.#mqtt({
@@ -164,7 +167,7 @@ export class GreedyUser {
     })
   }
 
-  /** Subscribers at QoS 1 that read, and acknowledge nothing. */
+  /** Connects QoS 1 subscribers that read their messages but never acknowledge them. */
   subscribers(count: number, topic: string): Promise<string | undefined> {
     return this.#repeat(count, 32, async () => {
       const { answers, send, refusal } = await this.#mqtt()
@@ -195,7 +198,10 @@ export class GreedyUser {
     )
   }
 
-  /** Connections with wildcard filters; durable ones each under a new device. */
+  /**
+   * Opens connections that subscribe to many long wildcard filters. With `isDurable`, each connection logs in as a new
+   * device.
+   */
   filters(connections: number, each = 1_000, isDurable = false): Promise<string | undefined> {
     return this.#repeat(connections, 1, async () => {
       const { ask, refusal } = await this.#lines(isDurable ? { device: this.#name() } : {})
@@ -207,7 +213,7 @@ export class GreedyUser {
     })
   }
 
-  /** Durable groups whose members take jobs and settle none. */
+  /** Creates durable consumer groups whose members receive jobs but never finish them. */
   groups(count: number, filter: string): Promise<string | undefined> {
     const each = Math.min(count, 200)
     return this.#repeat(count / each, 1, async () => {
@@ -226,7 +232,7 @@ export class GreedyUser {
     })
   }
 
-  /** Requests for history from clients that do not read the answers. */
+  /** Sends history requests from clients that never read the answers. */
   requests(connections: number, topic: string): Promise<string | undefined> {
     return this.#repeat(connections, 1, async () => {
       const { socket, refusal } = await this.#lines()
@@ -239,7 +245,7 @@ export class GreedyUser {
     })
   }
 
-  /** Lines that never end. Returns once the server has closed one of their connections. */
+  /** Opens connections that each send 1 MB without a line ending. Returns once the server has closed one of them. */
   async unfinishedLines(count: number): Promise<string | undefined> {
     const line = Buffer.alloc(1_000_000, ' ').fill('{', 0, 1)
     const sockets = range(count).map(() =>
@@ -252,7 +258,7 @@ export class GreedyUser {
     return 'closed'
   }
 
-  /** HTTP requests with new idempotency keys, each of which begins publisher sessions. */
+  /** Publishes over HTTP with a new idempotency key each time, so that the server has to track ever more publishers. */
   async publishers(count: number): Promise<string | undefined> {
     const agent = new Agent({ keepAlive: true })
     const auth = this.secret === undefined ? {} : { auth: `${this.username}:${this.secret}` }

@@ -46,8 +46,8 @@ export interface StartedServer {
 }
 
 /**
- * A busy machine must not reshape the tree under a test, nor a nearly full disk limit its history. Flags override these
- * variables, and servers pass them on to those that they start.
+ * Long timeouts keep a busy test machine from causing failovers, and a low free-space threshold keeps a nearly full
+ * disk from evicting history. Flags override these variables, and autoscaled servers inherit them.
  */
 export const steadyEnvironment = {
   JWP_SILENCE_LIMIT: '15s',

@@ -51,7 +51,8 @@ export class ThrottledRelay {
       socket.on('error', () => undefined)
     }
     near.pipe(far)
-    // With a listener that waits for data, but does not take it, the stream fills its buffer and no more.
+    // A `readable` listener that reads nothing makes the socket fill its buffer and then stop. The timer below drains
+    // that buffer at the limited rate.
     const wait = (): void => undefined
     far.on('readable', wait)
     const timer = setInterval(() => {

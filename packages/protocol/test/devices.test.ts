@@ -3,7 +3,7 @@ import { isDevice, maxDeviceBytes, recipientOf, userOfRecipient, whyNoDevice } f
 import test from 'ava'
 import fc from 'fast-check'
 
-/** Earlier versions have registered names with control characters. */
+/** Usernames include control characters, because earlier releases allowed such names to be registered. */
 const username = fc.string({ unit: fc.constantFrom('a', 'b', '\n', '\u0000'), minLength: 1, maxLength: 4 })
 const device = fc.string({ unit: fc.constantFrom('a', 'b', ' '), maxLength: 3 })
 

@@ -26,7 +26,7 @@ test('reading a batch requires the highest feature level of its entries, and an 
   t.is(levelNeededBy([run('activity', 'x'), run('register', '{}')], platform), 1)
   t.is(levelNeededBy([run('activity', 'x'), run('level', '{"level":2}')], platform), 2)
   t.is(levelNeededBy([run('level', '{"level":9}')], platform), 9)
-  // The `level` kind itself needs level 2, even with a malformed body.
+  // An entry of kind `level` needs at least feature level 2, even if its body names no valid level.
   for (const body of ['', '{"level":-1}', '{"level":"9"}', '7'])
     t.is(levelNeededBy([run('level', body)], platform), 2)
 })

@@ -1,4 +1,7 @@
-/** Any payload survives its stored form, and what is read from a record's bytes is what parsing finds. */
+/**
+ * Any payload can be read back from a stored message. Fields that are read directly from the stored bytes equal those
+ * that JSON parsing gives.
+ */
 import { buildRecord, endingFor, metaOf, payloadOfRecord, userOfLine, type MessageMeta } from '@jwp/protocol'
 import { hasMetaMember, pooledBytes, stampOf, writeRecord } from '@jwp/protocol/internal'
 import test from 'ava'

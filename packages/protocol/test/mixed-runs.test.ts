@@ -1,6 +1,6 @@
 /**
- * Compares mixed runs with plain lists of entries when joined, sliced, packed and unpacked, including from corrupted
- * bytes.
+ * A mixed run is one buffer of messages with different publishers or topics. These tests join, slice, pack and unpack
+ * such runs, and compare the results with plain lists of entries. They also unpack corrupted bytes.
  */
 import { isDeepStrictEqual } from 'node:util'
 import {

@@ -1,4 +1,7 @@
-/** A backlog never has a message that was denied when it was published, however the server got its state. */
+/**
+ * A subscriber's backlog never includes a message that an ACL denied to it at the time of publication. This also holds
+ * after a restart, and after a restore from backup.
+ */
 import { join } from 'node:path'
 import test from 'ava'
 import { HistoryCore, numbersOf } from './support/history-core.js'

@@ -1,4 +1,7 @@
-/** A reset frees a rule's slot, and old resets are forgotten without reviving anything. */
+/**
+ * Resetting an ACL rule makes space under the rule limit, and leaves a tombstone. Deleting old tombstones must not
+ * bring their rules back.
+ */
 import test from 'ava'
 import {
   asEpoch,
@@ -57,7 +60,10 @@ test('below feature level 4, tombstones of reset rules are never deleted, and ha
   t.is(acl.rule('deny', 'publish', 't/0'), 'done')
 })
 
-/** `gone` was allowed by a:1, reset by a:2, and forgotten at index 1. */
+/**
+ * Creates an ACL table in which the rule for the filter `gone` was allowed by change 1 of server a, and reset by its
+ * change 2. The entry at log index 1 has then deleted the rule's tombstone.
+ */
 function afterForgetting(): {
   permissions: Permissions
   apply: (kind: 'access' | 'rule', body: object) => void
@@ -93,7 +99,7 @@ test('a rule reset whose tombstone was deleted still wins against a concurrent a
   }
 })
 
-test('after a snapshot, a server republishes its ACL changes from the partition, except rules whose reset tombstone was deleted', (t) => {
+test('a server that rejoins by snapshot republishes the ACL rules that the cluster lacks, but not one that the cluster has reset and deleted', (t) => {
   const published: string[] = []
   const changes = new AccessChanges(
     partial({

@@ -120,7 +120,7 @@ test('a server that claims the name of an attached server is refused, and change
   t.is(remembered(server), undefined)
 })
 
-test('a secret that a probe found wrong is replaced by the secret that a child reports', (t) => {
+test('after another server rejects the secret stored for it, the root adopts the new secret that a child reports for that server', (t) => {
   const server = root([at('b', 'b', 5, 'old')])
   server.pass(10_000)
   server.turn({ type: 'tick' })

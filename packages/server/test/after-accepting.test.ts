@@ -1,4 +1,6 @@
-/** A turn stays open while connections keep arriving. */
+/**
+ * While new connections keep arriving, the server delays the end of its current batch of input (turn) to include them.
+ */
 import test from 'ava'
 import { afterAccepting } from '#dist/shell/core-driver.js'
 

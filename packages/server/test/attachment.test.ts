@@ -104,7 +104,7 @@ test('attaching to a parent updates the role, link, term, clock and own address'
   t.deepEqual(fixture.events(), [{ event: 'became-child', parent: idOf('parent') }])
 })
 
-test("the common log prefix is computed against the root's log, because the parent may only be lagging", (t) => {
+test("a joining server compares its log with the root's log to find the common prefix, because its parent's log may lag", (t) => {
   const fixture = new Fixture()
   fixture.write(['a', 'a', 'a'])
   fixture.attach({

@@ -28,7 +28,10 @@ const backlogs: fc.Arbitrary<DurableBacklog> = fc
     return { durable, asked, awayRanges, upTo }
   })
 
-/** The messages that the device gets at each index up to `upTo`, section by section. */
+/**
+ * Lists the `index topic` pairs that the device would receive up to `all.upTo`, by walking through the index ranges
+ * that `sectionAfter` returns.
+ */
 function takenOf(all: DurableBacklog, chosen: readonly string[]): string[] {
   const taken: string[] = []
   for (let after = 0; after < all.upTo;) {

@@ -27,7 +27,7 @@ const delivers = ({ after, skippedRanges }: Backlog, place: number): boolean =>
 test('an entry is in the backlog if it was published while the user was connected and not yet delivered', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(length), (all, from) => {
-      // The user is logging in, so the last interval is open.
+      // A backlog is computed at login, so the user's last online interval must have no end yet.
       const now = length
       const row = { windows: all.at(-1)?.[1] === openEnd ? all : [...all, [now, openEnd] as const] }
       const backlog = backlogAfter(row, from, now, 'missed')
@@ -65,7 +65,7 @@ test('the backlog count equals the number of indexes that the backlog delivers',
   )
 })
 
-test("an offline user's retention starts no later than the first entry of its backlog", (t) => {
+test('the log range that is kept for an offline user includes every entry of its backlog', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(length), fc.constantFrom(...offlinePolicies), (all, cursor, policy) => {
       const row: PresenceRow = { cursor, windows: all, connections: [] }

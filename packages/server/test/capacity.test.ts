@@ -41,7 +41,7 @@ class Root {
     for (const input of [...inputs, { type: 'turn-ended' } as const]) {
       for (const effect of this.core.handle(input, this.nowMs)) {
         this.effects.push(effect)
-        // No other server exists, so `turn` fails every dial.
+        // Record each connection attempt, so that `turn` can report it as refused: no other server exists.
         if (effect.type === 'dial') this.#dialled.push(effect.link)
       }
     }

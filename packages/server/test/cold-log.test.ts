@@ -33,7 +33,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom(...kinds), fc.integer({ min: 1, 
   size: 'large',
 })
 
-test('a disk-backed log behaves like an in-memory log, although its store holds truncated entries', (t) => {
+test('a disk-backed log behaves like an in-memory log, even while truncated entries are still on the disk', (t) => {
   let reads = 0
   const property = fc.property(steps, (all) => {
     const store = new WatchedStore()

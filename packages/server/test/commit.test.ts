@@ -23,7 +23,7 @@ class Fixture extends ComponentFixture {
   readonly commit = new Commit(
     partial({
       ...{ log: this.log, role: this.role, children: this.count },
-      // A child counts as near when it lacks up to three entries.
+      // With this retention, a child counts as nearly caught up when it lacks at most three entries.
       options: { limits: { ...defaultLimits, retentionBytes: 256 * 4 * entryOverheadBytes } },
       turnChanges: { note: () => this.changes.push('news'), noteTraffic: () => this.changes.push('traffic') },
       inSync: {

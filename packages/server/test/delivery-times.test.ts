@@ -22,7 +22,7 @@ test('under steady traffic, a socket write counts as delivered after little more
   }
 })
 
-test('a slow client that catches up with the shared live stream keeps the times of its own earlier socket writes', (t) => {
+test('after a slow client catches up, its earlier messages count as delivered by when they were written to it, not to faster clients', (t) => {
   const slow = new DeliveryTimes(0)
   const shared = new DeliveryTimes(0)
   shared.wrote(50, 1_000)

@@ -116,7 +116,7 @@ test('removing history chunks frees disk space, also in the active segment, and 
 })
 
 for (const isRestarted of [false, true])
-  test(`removed chunks are overwritten in a segment that stays${isRestarted ? ', after a restart too' : ''}`, async (t) => {
+  test(`removed history chunks are overwritten even if their segment file is kept${isRestarted ? ', after a restart too' : ''}`, async (t) => {
     const path = await filledFolder(t)
     let history = await open(path)
     const removed = [chunks[10]!, chunks[14]!, chunks[19]!]
@@ -214,7 +214,10 @@ test('--set-aside moves the history', async (t) => {
   t.false(existsSync(join(path, 'history')))
 })
 
-/** Checks that the folder holds exactly what some number of steps of the writer leave. @returns that number */
+/**
+ * Checks that the folder holds the result of a whole number of steps of `write-history.ts`, with no partial step.
+ * @returns the number of steps
+ */
 async function checkSteps(t: ExecutionContext, path: string): Promise<number> {
   const { store, close, warning, notIntact } = await open(path)
   const steps = store.state() as number

@@ -300,7 +300,8 @@ test("the folder's format is raised before writing an entry that older software 
       })
       store.store({ number: 1, queued: [EntryRun.of({ publisher: asPublisherId('me'), n, kind, body })] })
     })
-    // Simulate a kill: the next start reads the journal under the format recorded in the tables.
+    // Simulate a kill. The tables must already record the new format, because the next start uses it to read the
+    // journal.
     await store.abandon()
     t.is(await formatThere(), format)
   }
@@ -460,7 +461,7 @@ test('missing data files cause an error rather than a start with empty state', a
     [(file: string) => rmSync(file), /is damaged \(journal-2 is missing\)/],
     [(file: string) => truncateSync(file, 0), /is damaged \(journal-2 is empty\)/],
     [(file: string) => truncateSync(file, 13), /is damaged \(journal-2 is not a journal\)/],
-    // The remainder looks like a valid, shorter journal.
+    // A journal that is truncated to 4,096 bytes looks like a valid, shorter journal.
     [(file: string) => truncateSync(file, 4_096), /is damaged \(the end of journal-2 is missing\)/],
     [corruptSeed, /is damaged \(the header of journal-2 is corrupt\)/],
   ] as const) {

@@ -102,7 +102,8 @@ test('corruption that hides the last LMDB transaction is reported, even if the j
   const path = newFolder(t)
   const restart = { ...nothingStored.base, index: 5, lineage: [[epoch, 5] as const] }
   await (await running(path, [{ restart }])).close()
-  // The ids of the last two transactions: LMDB takes the higher one.
+  // LMDB's two meta pages each hold a transaction id, and LMDB uses the page with the higher id. Flip a bit that raises
+  // the older id, so that the newest transaction is hidden.
   rewrite(join(path, 'data.mdb'), (bytes) => (bytes[bytes[152]! < bytes[4_248]! ? 153 : 4_249]! ^= 1))
   await t.throwsAsync(open(path), { instanceOf: DamagedFolder, message: /journal record 2 is corrupt or/ })
 })

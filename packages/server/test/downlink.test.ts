@@ -17,7 +17,7 @@ class Fixture extends ComponentFixture {
   /** Children recorded as having an acknowledgement outstanding. */
   readonly awaitingAck: LinkId[] = []
   users: SnapshotRows['users'] = []
-  /** The stable index. `demand` is the index that clients are waiting to become stable. */
+  /** `stable` is the index that all servers have applied. Clients are waiting for it to reach `demand.upTo`. */
   readonly stable = { index: 0 }
   readonly demand = { upTo: 0 }
   /** The pending batch receipt, returned for any child. */
@@ -164,7 +164,7 @@ function joiningBelowChild() {
   return { fixture, child, flushAll }
 }
 
-test('any parent sends a joining child at most one window of entries beyond its stored index', (t) => {
+test('even a non-root parent limits the entries that it has sent to a joining child but that the child has not yet stored', (t) => {
   const { fixture, child, flushAll } = joiningBelowChild()
   t.true(flushAll().every((sent) => 'ack' in sent && sent.ack))
   t.is(fixture.downlink.sentTo(child), 128)

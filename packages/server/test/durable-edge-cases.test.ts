@@ -73,7 +73,7 @@ function changeRule(server: RunningServer, verdict: string, filter: string): Pro
   })
 }
 
-test('a connection does not confirm earlier messages of a filter that another connection of its device created', async (t) => {
+test("when a connection subscribes to a filter that its device already has, its confirmations do not skip that filter's earlier messages", async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const publish = await publisherAt(t, server)

@@ -255,7 +255,10 @@ async function restOf(phone: RawClient): Promise<string[]> {
   return texts
 }
 
-/** Resumes the session before "held 1", where the window stops it again. */
+/**
+ * Resumes the session from before the message "held 1". With a receive window of one message, delivery pauses again
+ * after "held 1".
+ */
 async function resumed(t: ExecutionContext, { server, phone, welcome }: HeldBacklog): Promise<RawClient> {
   phone.socket.resetAndDestroy()
   const { session, publisher, lineage } = welcome

@@ -29,7 +29,10 @@ function candidate(name: string, answer: PollAnswer): Candidate {
   }
 }
 
-/** Election facts for an heir of the dead root r. The other heirs are h and i, and c is only a contact. */
+/**
+ * The election's input for a server in the line of succession (an heir) of the dead root r. The other heirs are h and
+ * i. Server c is known, but is not an heir.
+ */
 function facts(answers: Record<string, PollAnswer>, more: Partial<ElectionFacts> = {}): ElectionFacts {
   return {
     candidates: Object.entries(answers).map(([name, answer]) => candidate(name, answer)),

@@ -184,7 +184,7 @@ for (const [transient, expected] of [
     t.like(report(), { lag: 0, missed: 0, deadLetters: 0 })
   })
 
-test('below feature level 5 no job is logged as skipped, and expired requests still do not run', (t) => {
+test('below feature level 5, an expired request is not run, although the log cannot record it as skipped', (t) => {
   const { lone, connect, send, report, logged } = setUp()
   const say = connect()
   say(consume({ transient: true, concurrency: 0 }))
@@ -341,7 +341,7 @@ test('jobs that a group loses while it has no members are counted, and reported 
   t.deepEqual(told(connect()(consume())), [])
 })
 
-test('a purge spares dead letters of other topics, even if those were too long to fit into the dead-letter topic', (t) => {
+test('a purge removes only the dead letters of matching topics, even if the original topics are too long to appear in the dead-letter topic', (t) => {
   const { lone, connect, send, dead, retry } = setUp({ limits: { retentionMs: 2_000 } })
   const say = connect()
   say(consume({ maxAttempts: 1, concurrency: 9 }))

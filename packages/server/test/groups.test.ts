@@ -108,7 +108,8 @@ test("a deny rule for part of a group's filter removes the member, and the group
 test('a job that is denied just after its assignment waits, without using up an attempt', (t) => {
   const change = { who: 'anonymous', may: 'subscribe', filter: 'jobs/a', verdict: 'deny' } as const
   const changes: ServerInput[] = []
-  // The job is delivered to a subscriber in the turn that assigns it.
+  // The deny rule must arrive just after the job is assigned. An ordinary subscriber gets the message in the same turn
+  // as the assignment, so that delivery triggers the rule change.
   const { lone, connect, publish, deny, report } = setUp({}, (effect) =>
     effect.type === 'deliver' ? changes.splice(0) : [],
   )

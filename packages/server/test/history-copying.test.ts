@@ -161,7 +161,7 @@ test("other servers cannot copy a history until the messages that the cluster's 
   t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
 })
 
-test("after a partition heals, the rejoining side's history is copied once its retention policy changes are logged again", (t) => {
+test("after a partition heals, copying the rejoining side's history waits until that side's retention policies are in the merged log", (t) => {
   const { add, join, run } = createCluster()
   const [senior, junior] = [add('disk'), add('disk')]
   for (const server of [senior, junior]) server.fill(0, base)

@@ -86,7 +86,7 @@ test('a backup has no purged payload in its log, retained messages or history', 
   const numbers = s.publish('public', 30)
   publishOverMqtt(1, ['private/new'], 'SECRET', { retain: true })
   s.publish('private/a', 20, 'SECRET')
-  // The store has yet to carry out the purge when the backup begins.
+  // Make the backup read the history as it was before the purge, as if the store had not erased the messages yet.
   const contents = s.lone.core.historyInMemory()
   t.true(s.storedText.includes('SECRET'))
   s.purge('private/#')
@@ -109,7 +109,7 @@ test('a backup keeps the payloads that follow a purge, even if another purge com
   t.true(Buffer.concat(runs.map(({ bodies }) => bodies)).includes('KEPT'))
 })
 
-test('messages that expired while the server was idle stay hidden after a restart without known downtime', (t) => {
+test('messages that expired on an idle server stay hidden after a restart, even if the server cannot tell how long it was down', (t) => {
   const s = new HistoryCore()
   s.setPolicy('chat', { ageMs: 50_000 })
   const numbers = s.publish('chat', 3)

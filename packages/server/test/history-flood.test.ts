@@ -1,4 +1,7 @@
-/** A flood of distinct topics costs other backlogs nothing, and hides no real loss. */
+/**
+ * A flood of messages on thousands of distinct topics must not evict the backlogs of other topics. Subscribers that do
+ * lose messages must still get a gap notice.
+ */
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches, type SessionRule } from '@jwp/protocol'
@@ -13,7 +16,10 @@ const numbers = (count: number) => [...Array(count).keys()]
 
 type RulesOf = (username: string) => SessionRule[]
 
-/** With `store`, the history is on disk and the heap limits its topics. Without it, the history's capacity does. */
+/**
+ * With `store`, the history counts as being on disk, and the heap size limits its number of topics. Without `store`,
+ * the history is in memory, and its capacity sets that limit.
+ */
 function server(store?: MemoryHistoryStore, access: 'open' | 'closed' = 'open', rulesOf: RulesOf = () => []) {
   const core = new LoneCore(
     {
@@ -48,7 +54,7 @@ function server(store?: MemoryHistoryStore, access: 'open' | 'closed' = 'open', 
       say({ command: 'SUBSCRIBE', filters: [filter], durable: true })
       say({ command: 'LOGOUT' })
     },
-    /** Around each half of the flood, `good/#` gets 10 new topics. */
+    /** Publishes to 14,000 junk topics in two halves. Before each half, publishes to 10 new topics under `good/`. */
     flood: (junk: (k: number) => string): void => {
       for (const half of [0, 1]) {
         publish(numbers(10).map((k) => `good/${half}/${k}`))
@@ -74,7 +80,7 @@ for (const medium of ['memory', 'disk'])
     [inOneBranch, 'junk/#'],
     [inManyBranches, '#'],
   ] as const)
-    test(`${medium}: a flood of topics like ${junk(1)} with ${filter ?? 'no'} backlog causes a gap only for subscribers of the flood`, (t) => {
+    test(`${medium}: a flood of topics like ${junk(1)} causes no gap for other subscribers (durable filter on the flood: ${filter ?? 'no'})`, (t) => {
       const { leave, flood, backlogOf } = server(medium === 'disk' ? new MemoryHistoryStore() : undefined)
       leave('good', 'good/#')
       leave('reader', junk(13_000))
@@ -101,7 +107,7 @@ for (const [access, verdict, filter] of [
     t.true(backlogOf('greedy').hasGap)
   })
 
-test('ACLs never hide the loss of a topic that they allow', (t) => {
+test("filtering the record of lost topics by a user's ACLs never omits a topic that the user may read", (t) => {
   const level = fc.constantFrom('a', 'ab', 'b', '', 'c'.repeat(40), '$x')
   const topic = fc.array(level, { minLength: 1, maxLength: 4 }).map((levels) => levels.join('/'))
   const filter = fc
@@ -125,7 +131,7 @@ test('ACLs never hide the loss of a topic that they allow', (t) => {
   t.true(readable > 500)
 })
 
-test('topics lost in a flood without subscribers are recorded by name range once the limit on per-topic records is reached', (t) => {
+test('when too many topics lose messages to be recorded one by one, the history records ranges of topic names instead', (t) => {
   const store = new MemoryHistoryStore()
   server(store).flood(inOneBranch)
   const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }
@@ -137,7 +143,7 @@ test('topics lost in a flood without subscribers are recorded by name range once
   t.is(forgotten.of('other/#').index, 0)
 })
 
-test('the record of which backlogs lost messages survives a restart and a history copy, and an older server reads it as a loss for all', (t) => {
+test('the record of which filters lost messages survives a restart and a history copy, and an older release assumes that all filters did', (t) => {
   const store = new MemoryHistoryStore()
   const { leave, flood } = server(store)
   leave('good', 'good/#')

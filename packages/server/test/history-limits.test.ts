@@ -58,7 +58,7 @@ for (const limits of [{ ageMs: 3_000 }, { messages: 2 }])
       t.deepEqual(s.replay('a/#', from), { numbers, isShort: false })
   })
 
-test('a replay from a time reports messages that the default age hides while a backlog keeps them', (t) => {
+test('a replay from a start time is reported as incomplete if messages in its range have expired, even if they are still stored for a backlog', (t) => {
   const s = new HistoryCore({ retentionMs: 5_000 })
   const time = s.lone.nowMs
   s.setPolicy('kept', { ageMs: 3_600_000 })
@@ -117,7 +117,7 @@ test('an offline session does not keep messages of unrelated topics beyond their
   t.deepEqual(resume(), { isPresent: true, texts: ['on'] })
 })
 
-test('the name ranges that summarise topics with lost messages include every such topic, and few others', (t) => {
+test('summarising the topics with lost messages as ranges of names covers all of those topics, and few others', (t) => {
   const lost = new LostTopics()
   const topics = range(0, 3_000).map((k) => [`junk/${k}`, `x${k}/y`, `${'long'.repeat(20)}/${k}`][k % 3]!)
   for (const topic of topics) lost.add({ low: topic, high: topic, index: 1, timestamp: 1, reliableIndex: 0 })

@@ -14,7 +14,7 @@ function backlogOf(s: HistoryCore): { numbers: number[]; hasGap: boolean } {
   return { numbers: numbersOf(lines), hasGap: lines.some(({ missed }) => Number(missed) > 0) }
 }
 
-/** The user is online during `publish`, and confirms nothing. */
+/** Logs Ann in, calls `publish` and logs her out. She confirms no delivery, so her messages stay in her backlog. */
 function visit(s: HistoryCore, publish: () => number[]): number[] {
   const say = s.logIn('ann', login)
   const numbers = publish()
@@ -55,7 +55,7 @@ test('a message loss that an older release stored without a start index is assum
   t.deepEqual(rows.all.get('a')!.removedIn, [[0, 70]])
 })
 
-test('coarsened intervals are few, and cover every index of the originals', (t) => {
+test('merging index intervals down to a maximum count still covers every index of the original intervals', (t) => {
   const interval = fc
     .tuple(fc.nat(100), fc.integer({ min: 1, max: 5 }))
     .map(([from, length]): Interval => [from, from + length])

@@ -1,4 +1,7 @@
-/** A backlog in the history uses only its own subscriber's quota, and finished jobs use none. */
+/**
+ * Undelivered messages in the history count only towards the quota of the subscriber that is waiting for them. A
+ * consumer group's finished jobs count towards no quota.
+ */
 import test from 'ava'
 import { PendingFilters, type Subscriber } from '#dist/core/broker/history/eviction/pending-filters.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'

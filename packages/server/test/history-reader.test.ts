@@ -54,7 +54,7 @@ test('with ignoresSkips, a reader does not report messages lost in a partition a
   t.deepEqual([reader.isDone, reader.takeGap()], [true, 0])
 })
 
-test('a reader still returns messages truncated from the log during its read, and reports those replaced by a snapshot as a gap', (t) => {
+test('a read in progress still returns messages that a log truncation removes, but reports a gap for those that a snapshot replaces', (t) => {
   const reader = readerOf({ start: 2 })
   reader.truncateTo(8, [message(9), message(10), message(11)])
   reader.restartAt(5)
@@ -104,7 +104,7 @@ test('Reader.pick distinguishes denied messages from missing ones', (t) => {
   t.deepEqual([slices, Object.fromEntries(missing)], [[], { 1: 'lacked', 2: 'denied' }])
 })
 
-test('Reader.pick returns only the requested messages, also beyond the index up to which retention policies apply', (t) => {
+test('Reader.pick returns only the messages at the requested indexes, even if those lie on both sides of policiesUpTo', (t) => {
   const slices = [1, 2, 3, 4].map((index) => ({ run: message(index), index }))
   const log = { base: 4, activitiesBetween: () => 0 }
   const history = {

@@ -1,4 +1,7 @@
-/** Which archived messages from the junior sides of a merge are visible in the history. */
+/**
+ * After a partition heals, some messages exist only in the archive of the side that rejoined. These tests check which
+ * of them the history shows.
+ */
 import { asEpoch, asPublisherId, LogRun, type Epoch } from '@jwp/protocol'
 import test from 'ava'
 import { rangesOf } from '#dist/core/broker/history/storage/ranges.js'
@@ -34,20 +37,20 @@ test('the history includes messages from a partition that rejoined indirectly, t
   t.is(shown(skips, c), '5-6')
 })
 
-test("a rejoined partition contributes a term's messages only up to the log index that it had reached", (t) => {
+test("the history shows a rejoined partition's messages of a term only up to the index where that term ends in the partition's log", (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, [...logOf(b, 12), ...logOf(c)]]])
   t.is(shown(skips, b), '1-2')
 })
 
-test('overlapping ranges of skipped sequence numbers that name no source log yield each message once and in order', (t) => {
+test("if the log skips overlapping ranges of a publisher's sequence numbers, the history shows each of those messages once and in order", (t) => {
   const skips = new Skips()
   skips.add([[a, 60, p, 3, 5]])
   skips.add([[a, 50, p, 1, 3]])
   t.is(shown(skips, b), '1-3,4-5')
 })
 
-test('a message from a rejoined partition stays readable after the record of its skipped sequence number is evicted', (t) => {
+test('a message from a rejoined partition stays in the history after 10,000 newer records of skipped messages have displaced its own', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
   skips.add(Array.from({ length: 10_000 }, (_, k): Skip => [a, 60, asPublisherId(`q${k}`), 1, 1]))

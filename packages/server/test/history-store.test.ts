@@ -71,7 +71,8 @@ const contract = test.macro(async (t, open: (t: ExecutionContext) => Promise<Sub
     let scanned: Chunk[] = []
     const live = new Set<Chunk>()
     const records = new Map<string, TopicRecord>()
-    // Each epoch counts on its own, so timestamps collide across epochs.
+    // The last index of each epoch. Indexes and timestamps restart in every epoch, so different epochs have equal
+    // timestamps.
     const ends = new Map(epochs.map((epoch) => [epoch, 0]))
     try {
       t.is(store.state(), undefined)

@@ -1,4 +1,7 @@
-/** More topics lose messages than the history can track individually. */
+/**
+ * A flood evicts messages from so many topics that the history cannot record each topic's loss. Readers of other topics
+ * must still see no gap.
+ */
 import test from 'ava'
 import { HistoryCore, range } from './support/history-core.js'
 

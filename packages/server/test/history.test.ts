@@ -231,7 +231,7 @@ test('a damaged history chunk that no other server can supply is reported as a g
   t.deepEqual(s.replay('room', { last: 9 }), { numbers: [0, 203, 204, 205], isShort: true })
 })
 
-test('in a replay, retention policies limit the last N messages before the resume position, but not the backlog after it', (t) => {
+test('a replay of the last N messages before a position applies retention policies to those, but delivers all messages after the position', (t) => {
   const s = server()
   s.change('a', { does: 'set', limits: { messages: 2 } })
   s.publish(['b', 'b', 'a'])

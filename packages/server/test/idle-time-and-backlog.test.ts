@@ -81,7 +81,8 @@ test("a client that is closed as idle gets only the last second's messages again
   root.send(bob, { command: 'LOGIN', username: 'anonymous' })
   root.send(root.connect(), { command: 'REGISTER', ...pair })
   const ann = root.connect()
-  // With a feature, the client is subject to the idle timeout. It still confirms no deliveries.
+  // The idle timeout applies only to clients that request a protocol feature. Request `presence`, which does not make
+  // the client confirm deliveries.
   root.send(ann, { command: 'LOGIN', ...pair, features: ['presence'] })
   const publish = (text: string): void => root.send(bob, { command: 'ACTIVITY_MESSAGE', activity: { text } })
   const steps = clientSilenceMs / 500
@@ -126,7 +127,7 @@ for (const isReset of [true, false])
     t.is(root.received(again).includes('news'), isReset)
   })
 
-test('a client that logs out gets nothing again, however its connection ends', (t) => {
+test('no message is redelivered to a client that has logged out, even if its connection is then reset', (t) => {
   const { root, ann } = afterDeliveryToAnn()
   root.send(ann, { command: 'LOGOUT' })
   root.turn({ type: 'client-closed', client: ann, isReset: true })

@@ -1,4 +1,7 @@
-/** Unit tests of `InSyncChildren`: becoming in sync, the order of heirs, and dropping lagging children. */
+/**
+ * Unit tests of `InSyncChildren`: becoming in sync, the order in which children succeed the root, and dropping lagging
+ * children.
+ */
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { InSyncChildren } from '#dist/core/replication/log/in-sync-children.js'

@@ -1,4 +1,7 @@
-/** Journal frames. A truncated or corrupt last frame was never acknowledged; corruption before it is damage. */
+/**
+ * Reading journal frames. A truncated or corrupt last frame is discarded as an interrupted write, which was never
+ * acknowledged. Corruption in an earlier frame is reported as damage.
+ */
 import test from 'ava'
 import { frameHeadBytes, framesAfter, sealFrame } from '#dist/shell/disk/journal-frame.js'
 import { DamagedData } from '#dist/shell/disk/record.js'

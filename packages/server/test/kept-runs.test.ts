@@ -18,7 +18,7 @@ const step = fc.oneof(
     weight: 4,
     arbitrary: fc.record({ do: fc.constant('append' as const), count: fc.integer({ min: 1, max: 9 }) }),
   },
-  // Enough for several compactions.
+  // A `flood` step appends enough separate runs for several compactions.
   {
     weight: 1,
     arbitrary: fc.record({ do: fc.constant('flood' as const), runs: fc.integer({ min: 100, max: 300 }) }),
@@ -116,7 +116,7 @@ test('KeptRuns still finds the remaining entries while thousands of separately a
   t.true(kept.isEmpty)
 })
 
-test('compacted log entries keep their topics, retain flags and bodies across joins and drops, and release their network buffers', (t) => {
+test('log entries that KeptRuns copies into compact buffers keep their topics, retain flags and bodies, and release their network buffers', (t) => {
   const kept = new KeptRuns(0)
   const runs = Array.from({ length: 5_000 }, (_, k) => {
     const body = new Uint8Array([1, 30, 300, 8_192, 8_193][k % 5]!).fill(k)

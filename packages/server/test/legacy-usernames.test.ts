@@ -36,7 +36,7 @@ test('the online list is shortened if escaped names would take more than half th
     t.true(onlineMore)
     const bytes = Buffer.byteLength(commandLine({ command: 'ONLINE', online }))
     t.true(bytes < maxFinishedLineBytes / 2 + 64, `${bytes}`)
-    // The list is no shorter than necessary.
+    // The list is as long as its limits allow: it has 4,096 names, or nearly fills half of the line limit.
     t.true(online.length === 4_096 || bytes > maxFinishedLineBytes / 2 - 1_024, `${bytes}`)
   }
 })

@@ -3,7 +3,10 @@ import test from 'ava'
 import { LevelChanges } from '#dist/core/replication/log/level-changes.js'
 import { partial } from './support/partial.js'
 
-/** The time at which a new root with `--level newest` raises it, if all servers in its tree support level 6. */
+/**
+ * Returns the time at which a new root with `--level newest` raises the feature level. All attached servers support
+ * level 6.
+ */
 function raisedAtMs(oldest: number): number | undefined {
   const time = { nowMs: 0 }
   let atMs: number | undefined

@@ -119,7 +119,7 @@ test("a parent's heartbeat immediately triggers heartbeats to all neighbours, bu
   t.deepEqual(sent(), [], 'frequent heartbeats from the parent get no extra answers')
 })
 
-test('with a silent parent, a server still sends heartbeats to each neighbour, then once per interval', (t) => {
+test('a server whose parent is silent starts sending heartbeats to all neighbours on its own timer, once per interval', (t) => {
   const { liveness, time, peers, sent } = neighbours('parent', 'child')
   t.is(liveness.nextDeadlineMs(), time.nowMs + 500)
   peers[1]!.sentMs += 100

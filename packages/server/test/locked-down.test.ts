@@ -219,7 +219,7 @@ test('a password works as soon as an operator sets it, even if failed logins wit
   t.is(await logIn(), 200)
 })
 
-test('a CONNECT that is refused after its login is logged', async (t) => {
+test('the server logs a CONNECT that passes authentication but is refused because of its will topic', async (t) => {
   const { server, logged } = await serveWithLog(t, { access: 'closed' })
   const will = { topic: 'gone', payload: Buffer.from('x') }
   t.is(await connack(server, { protocolVersion: 5, clientId: 'lamp', will }), 0x87)

@@ -1,4 +1,7 @@
-/** A purge ends an offline subscriber's hold on the log, but only if that costs it no message. */
+/**
+ * The log normally keeps the entries that an offline subscriber has yet to receive. After a purge it drops them to
+ * erase the purged data, but only if the history can keep that subscriber's whole backlog.
+ */
 import test from 'ava'
 import { HistoryCore, mebibyte, numbersOf } from './support/history-core.js'
 
@@ -13,7 +16,7 @@ for (const [limits, count, isReleased] of [
   [{ offline: 'all' }, 200, false],
 ] as const)
   for (const medium of ['disk', 'memory'] as const)
-    test(`after a purge, the log drops entries that a backlog needs only if no message is lost: ${JSON.stringify([limits, count, medium])}`, (t) => {
+    test(`after a purge, the log drops an offline user's undelivered messages only if the history can keep them all: ${JSON.stringify([limits, count, medium])}`, (t) => {
       const s = new HistoryCore({ retentionBytes: mebibyte, retentionMs: 5_000, ...limits }, medium)
       const isDurable = !('offline' in limits)
       s.lone.open()({ command: 'REGISTER', ...user })

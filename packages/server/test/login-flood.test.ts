@@ -54,7 +54,7 @@ test('a server that knows the queried user sends its salt, allows the right pass
   t.deepEqual([...server.floodTo(parent), ...server.floodTo(right)], [], 'the request is not forwarded')
 })
 
-test('a server does not answer a login query from a malformed account, since the reply would be invalid', (t) => {
+test('a server whose stored account for a user is malformed forwards a login query for that user instead of answering it', (t) => {
   const { node: server, left, parent } = node()
   server.commitFromParent({ username: 'ann', salt: 'not hex', verifier: 'neither' })
   server.forgetSent()

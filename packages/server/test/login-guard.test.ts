@@ -151,7 +151,7 @@ test('devices that retry old passwords are throttled, and do not lock out the cu
   }
 })
 
-test('a password that has failed and becomes right is not throttled with the wrong ones', (t) => {
+test('a password that failed before it became valid still logs in while attempts with the old password are throttled', (t) => {
   const guarded = new Guarded()
   guarded.logIn(host, false, 'ann', 'next')
   t.is(guarded.logIn(host, true, 'ann', 'next'), 'logged in as user ann')

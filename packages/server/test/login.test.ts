@@ -378,7 +378,7 @@ const resume = (username: string, lineage?: Lineage) => ({
   ...(lineage === undefined ? {} : { lineage }),
 })
 
-/** A cluster whose log is `a a a`, applied up to the second entry. */
+/** Creates a fixture whose log has three entries from the publisher `a`, of which two are applied. */
 function withLog(options: FixtureOptions = {}): Fixture {
   const fixture = new Fixture(options)
   fixture.write(['a', 'a', 'a'])
@@ -491,7 +491,7 @@ test('a resuming login also closes a connection that took over the session while
   t.deepEqual(fixture.calls.slice(0, 2), ['end 7', 'bind the session'])
 })
 
-test('a client can resume a session under its own publisher id while another client still publishes in it at another server', (t) => {
+test('a client that resumes a session with its own instance id gets a separate publisher id', (t) => {
   const fixture = withLog()
   const seen = resume('ann', [[term(1), 2]])
   const client = fixture.begin({ ...ann, features: ['ack', 'resume'], resume: seen, holder: 'laptop' })
@@ -500,7 +500,8 @@ test('a client can resume a session under its own publisher id while another cli
   const [answer] = fixture.answers()
   const { session } = client
   t.is(session?.token, token)
-  // A named holder gets its own publisher id, so the other holder's messages are never mistaken for its own.
+  // The instance id (`holder`) gives this client its own publisher id. Its messages therefore cannot be confused with
+  // those of another client that still uses the session.
   t.not(session?.publisher, seen.publisher)
   t.is(session?.publisher, publisherOf(session!.id, session!.mark))
   t.like(answer, { session: token, publisher: session?.publisher, expect: 5 })

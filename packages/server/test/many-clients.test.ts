@@ -45,7 +45,7 @@ test('each idle client gets one position update before it would ping, spread ove
   t.deepEqual(positions, Array(count).fill([lastIndex]))
 })
 
-test('a history batch is limited by its number of topics, so that a topic has several messages per chunk', (t) => {
+test('an archived batch is limited by its number of topics (1,024), so that several messages of a topic can share one chunk', (t) => {
   const chunksOf = (topics: number) => {
     const s = new HistoryCore({ retentionBytes: 100_000 })
     const numbers = s.publish((k) => `dev/${k % topics}`, 2_600, '')

@@ -194,7 +194,7 @@ test('a login from a server that was declared gone triggers another roll call', 
   t.deepEqual(fixture.take(), [], 'a login at a live server triggers no roll call')
 })
 
-test('a delayed login from a server that answered and was then lost triggers another roll call (seed 149)', (t) => {
+test('if a server answers a roll call and dies, a login from it that arrives during the next roll call triggers a third (seed 149)', (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.homes.delete(y)
@@ -206,7 +206,8 @@ test('a delayed login from a server that answered and was then lost triggers ano
   fixture.lose(right)
   const again = fixture.asked()
   t.not(again, number)
-  // This login was in transit when y died, so y had no known users when the roll call began.
+  // A login from server y arrives only now, after y has died. The current roll call does not cover y, which had no
+  // known users when it began.
   fixture.homes.add(y)
   fixture.sweep.heardOf(y)
   fixture.sweep.flush()
@@ -219,7 +220,7 @@ test('a delayed login from a server that answered and was then lost triggers ano
   t.deepEqual(fixture.gone, [y])
 })
 
-test('a login from a server that answered and was lost within one roll call triggers another roll call', (t) => {
+test('if a server answers a roll call and dies before that roll call ends, a late login from it triggers another roll call', (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.homes.delete(y)

@@ -11,7 +11,10 @@ import { partial } from './support/partial.js'
 
 const epoch = asEpoch('1.a')
 
-/** Sets up one session, whose connection with takeover stamp N is at the server `sN`. */
+/**
+ * Creates a session table for one MQTT session. Connection N of the session is at server `sN` and has the stamp N. A
+ * connection with a higher stamp takes the session over.
+ */
 function projection() {
   const table = new PersistentSessions(
     partial({
@@ -82,7 +85,7 @@ test('an old CONNECT that is logged again after a partition heals does not take 
   t.is(table.sessions.get('k')?.stamp, 2)
 })
 
-test('a connection loss declared in another term fires no will, and a will is delivered only once', (t) => {
+test('an entry that declares a connection lost triggers its will only if it is from the current term, and the will is delivered once', (t) => {
   const { connect, log, publishWill } = projection()
   connect(1)
   log(1, { does: 'lose', term: '2.b' })

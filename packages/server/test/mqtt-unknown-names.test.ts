@@ -1,4 +1,7 @@
-/** A client that was admitted as anonymous, since its name was not known. */
+/**
+ * With `--mqtt-unknown-as-anonymous`, an MQTT client with an unregistered username is admitted as anonymous. This tests
+ * what happens when that name is registered later.
+ */
 import test from 'ava'
 import { connectAsync } from 'mqtt'
 import { serve, RawClient } from './support/server-under-test.js'

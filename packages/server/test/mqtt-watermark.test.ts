@@ -1,4 +1,7 @@
-/** One watermark per server stands for the progress of its up-to-date MQTT sessions. */
+/**
+ * A server logs one shared delivery position (the watermark) for all its MQTT sessions that are up to date, instead of
+ * one position per session.
+ */
 import test from 'ava'
 import { range, type HistoryCore } from './support/history-core.js'
 import { connect, publish, mqttFixture, subscribe } from './support/mqtt-fixture.js'
@@ -32,7 +35,7 @@ function resumed(s: HistoryCore, k: number): string[] {
   return device.send()
 }
 
-test('idle sessions log one shared delivery position per period, and nothing once the log is quiet', (t) => {
+test('a server periodically logs one delivery position for all its idle MQTT sessions, and stops when no more messages are published', (t) => {
   const { s, say } = fleet(50)
   say(publish('for others'))
   t.deepEqual(
@@ -58,7 +61,7 @@ test('sessions that acknowledge promptly share one logged position, and get no d
   t.deepEqual([resumed(next, 2), resumed(next, 3)], [[], ['second q1']])
 })
 
-test('the delivery position that a server logs for all its MQTT sessions passes a slow one, which keeps its unacknowledged message', (t) => {
+test('one slow MQTT session does not hold back the delivery position that the others share, and keeps its unacknowledged message', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -71,7 +74,7 @@ test('the delivery position that a server logs for all its MQTT sessions passes 
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['first q1'], []])
 })
 
-test('the delivery position that a server logs for all its MQTT sessions waits if many are slow, and a faster one logs its own', (t) => {
+test('if most MQTT sessions are slow, their shared delivery position does not advance, and a fast session logs its own position', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))

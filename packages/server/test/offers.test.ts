@@ -48,7 +48,7 @@ class OfferTarget extends ManualCore {
   /** Logs in a client that resumes a session from another server. */
   resumeSession(number: number): ServerEffect[] {
     const session = String(number % 10).repeat(32)
-    // The test platform's hash function returns its input.
+    // The publisher id is derived from a hash of this text. In tests, the hash function returns its input.
     const publisher = `jwp session ${session} anonymous`.slice(0, 32)
     const lineage = [[epoch, 2]]
     return this.join(number, { features: ['ack', 'resume'], resume: { session, publisher, lineage } })

@@ -5,7 +5,10 @@ import { originOf, Origins } from '#dist/core/replication/tree/origins.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { partial } from './support/partial.js'
 
-/** By the wall clocks, `emptied` started first. */
+/**
+ * Creates a server whose log was started by `founder`. The wall clocks always claim that the server named `emptied`
+ * started before all others.
+ */
 function server(name: string, founder: string, time: { nowMs: number }) {
   const [id, term] = [asServerId(`${name}#1`), asEpoch(`1.${founder}#1`)]
   const origins = new Origins(
@@ -34,7 +37,7 @@ function childOf({ term, origins }: Server, founder: string, time: { nowMs: numb
 }
 
 for (const name of ['first', 'restarted'])
-  test(`the ${name} server's log outranks an unrelated, newer log that a slow wall clock makes look older, and their children agree`, (t) => {
+  test(`the ${name} server's log outranks a newer, unrelated log even if wall clocks suggest the opposite, and the children of both agree`, (t) => {
     const time = { nowMs: 0 }
     const real = server(name, 'first', time)
     real.origins.becameRoot()

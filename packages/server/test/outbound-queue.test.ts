@@ -1,6 +1,6 @@
 /**
- * The outbound queue: published entries count immediately, and are merged into one run per publisher at the end of the
- * turn.
+ * Tests of the outbound queue. A published entry counts towards the queue's size at once. At the end of the event-loop
+ * turn, each publisher's new entries are merged into one buffer (a run).
  */
 import test from 'ava'
 import { asPublisherId, EntryRun, pendingIn, type PendingEntry, type PublisherId } from '@jwp/protocol'
@@ -129,7 +129,7 @@ test('an entry can be removed from the queue in the turn in which it was publish
   t.is(queue.bytes, 2)
 })
 
-test("the queue's journal records published entries once they have been grouped, and never entries restored from disk", (t) => {
+test("the outbound queue's journal records newly published entries, but not entries that were restored from disk", (t) => {
   const queue = new OutboundQueue()
   queue.journal = new QueueJournal()
   queue.restored(runOf(a, 1, 2))
@@ -167,7 +167,8 @@ test('the outbound queue matches a plain map after any publishes, additions, rem
       for (const [mark, each] of steps.entries()) {
         if (each.do === 'takePublished') {
           const taken = queue.takePublished()
-          // The result may include entries that were removed since, with their original bodies.
+          // `takePublished` may also return entries that were removed from the queue after they were published. Each
+          // must have the body that it was published with.
           for (const entry of pendingIn(taken))
             t.true(published.get(keyOf(entry))?.some(({ body }) => body.join() === entry.body.join()))
           const names = new Set(namesIn(taken))
@@ -176,7 +177,8 @@ test('the outbound queue matches a plain map after any publishes, additions, rem
           published.clear()
           t.false(queue.hasPublished)
         } else if (each.do === 'journal') {
-          // As at the end of a turn, close the published runs first.
+          // Newly published entries reach the journal only once they are merged into runs. `all()` merges them, as the
+          // end of a turn would.
           for (const entry of pendingIn(queue.all())) t.deepEqual(plain.get(keyOf(entry)), entry)
           const { queued = [], unqueued = [] } = queue.journal.take()
           for (const [publisher, firstN, count] of unqueued)

@@ -1,4 +1,7 @@
-/** Entries that the server itself publishes: their sequence numbers, and the effect of skip entries. */
+/**
+ * Entries that the server itself publishes: their sequence numbers, and what happens when a `skip` entry in the log
+ * declares some of them lost.
+ */
 import test from 'ava'
 import { asPublisherId, Random, type LogEntry } from '@jwp/protocol'
 import { Log } from '#dist/core/replication/log/log.js'

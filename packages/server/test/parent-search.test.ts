@@ -499,7 +499,7 @@ test('a server whose name is in use waits for its previous process to time out, 
   t.is(fixture.stops[0]?.exitCode, 4)
 })
 
-test('a server whose name is in use founds no cluster of its own while a long heartbeat timeout runs', (t) => {
+test("a server whose name is in use does not start its own cluster while it waits 30 s for the name's owner to time out", (t) => {
   const fixture = new Fixture({ remote: address('r'), timing: { silenceLimitMs: 30_000 } })
   fixture.begin([], [], { r: { is: 'refuses', refusal: { why: 'taken' } } })
   fixture.pass(31_000)

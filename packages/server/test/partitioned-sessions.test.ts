@@ -117,7 +117,7 @@ for (const [from, to] of [
   [0, 1],
   [1, 0],
 ] as const) {
-  test(`if two clients use one session on both sides of a partition, the later at server ${to}, one stays connected and the messages of both arrive`, async (t) => {
+  test(`if a second client resumes a session at server ${to} across a partition, only it stays connected after the merge, and both clients' messages arrive`, async (t) => {
     const pair = await Pair.of(t)
     const [here, there] = [pair.servers[from], pair.servers[to]]
     const observers = await Promise.all(pair.servers.map((server) => logIn(t, server, {})))
@@ -127,7 +127,7 @@ for (const [from, to] of [
     const { session, publisher } = first.answer
     const second = await logIn(t, there, { holder: 'second', resume: { session, publisher } })
     t.is(second.answer['session'], session)
-    // Each holder numbers its messages independently, and both get acknowledgements.
+    // The two clients of the session number their messages independently, and both get acknowledgements.
     await publish(second, 1, 'of the second')
     await publish(second, 2, 'and more')
     await publish(first, 2, 'of the first')
@@ -155,7 +155,7 @@ test('a client that changed servers during a partition does not take over its ow
   const { session, publisher, lineage } = before.answer
   const after = await logIn(t, here, { holder: 'the same', resume: { session, publisher, lineage } })
   t.is(after.answer['publisher'], publisher)
-  // This side has not seen the first message, so the client resends it with the same id.
+  // The server on this side of the partition has not seen the first message, so the client resends it with the same id.
   t.is(after.answer['expect'], 1)
   await publish(after, 1, 'once')
   await pair.heal()

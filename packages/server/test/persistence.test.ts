@@ -127,7 +127,7 @@ test('a full disk stops the server with exit code 1', (t) => {
   t.regex(stop?.type === 'stop' ? stop.info : '', /no space left/)
 })
 
-/** A child of the root, and the input that brings it the first entry. */
+/** Creates a child of the root. Also returns the input that replicates the first log entry to that child. */
 function attachedChild() {
   const server = new ManualCore({ remote: address('parent') })
   const link = dialledLink(server.turn({ type: 'start' }))

@@ -31,7 +31,7 @@ interface CommandSummary {
   readonly to?: number
 }
 
-/** Delivery streams over a log in which entry N is the login of userN. */
+/** The components that deliver the log to clients, over a fake log in which entry N is the login of userN. */
 class Fixture {
   applied = 0
   base = 0

@@ -139,7 +139,8 @@ test('after a connection reset, a client that sends no confirmations gets the mo
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
   let id = 0
-  // Only writes of the last second are redelivered: on a busy machine it takes some tries to be that fast.
+  // Only messages written in the last second before the reset are redelivered. A busy machine may take longer than that
+  // between publish and reset, so the test retries.
   for (let attempt = 1; attempt <= 50; attempt++) {
     const [plain] = await logIn(t, server, ann)
     plain.socket.pause()

@@ -184,7 +184,7 @@ test('a live server that was declared gone logs its connections again, except th
   t.deepEqual(fixture.published, [])
 })
 
-test('a logout whose entry was lost is appended again, without a delivery position', (t) => {
+test('if a logout entry is lost before it reaches the log, the server publishes it again without a delivery position', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 1)
   const second = fixture.connect(2, 1)
@@ -210,7 +210,8 @@ test('for a client that sends no confirmations, recent writes count as delivered
   fixture.tracker.confirmed(asClientId(3), 10)
   fixture.settled = 7
   t.deepEqual(fixture.confirm(), { upTo: 3, at: at(7), behind: [] })
-  // The remaining writes are logged as delivered once they settle, even without new entries.
+  // Once the writes up to index 10 are old enough to count as delivered, that position is logged, even if the log has
+  // not grown.
   fixture.settled = 10
   fixture.published = []
   fixture.nowMs += 1_000
@@ -268,7 +269,7 @@ test("if a user's older connection still seems alive, a new login gets the messa
 })
 
 for (const hasLeft of [false, true])
-  test(`the confirmations of ${hasLeft ? 'a closed' : 'an open'} connection count, although its server was declared gone`, (t) => {
+  test(`a new login skips the messages that ${hasLeft ? 'a closed' : 'an open'} connection has confirmed, even if the cluster had declared their server gone`, (t) => {
     const fixture = new Fixture()
     const first = fixture.connect(1, 10, 'resume')
     fixture.applyAll()
@@ -287,7 +288,7 @@ const fullRow: PresenceRow = {
   connections: Array.from({ length: maxConnectionsPerUser }, (_, k) => [self, k + 2, 2]),
 }
 
-test('a connection gets its backlog although a snapshot has both its login and the removal of its server', (t) => {
+test('a new connection gets its backlog even if the presence table no longer lists it because its server was declared gone', (t) => {
   const fixture = new Fixture()
   fixture.rows.set('user1', { cursor: 2, windows: [[2, 6]], connections: [] })
   t.plan(1)
@@ -306,7 +307,10 @@ test('a connection over the per-user limit gets no backlog, which is kept for th
   fixture.applyAll(12)
 })
 
-/** Sets up a plain client and a confirming client, both sent up to index 10. Writes have settled up to index 7. */
+/**
+ * Sets up two clients that were sent the log up to index 10. Client 1 sends no confirmations, and client 2 has
+ * confirmed index 9. Writes up to index 7 are old enough to count as delivered.
+ */
 function plainAndConfirming(): Fixture {
   const fixture = new Fixture()
   fixture.connect(1, 10)
@@ -325,7 +329,7 @@ test('a connection that the server closes is logged out when it ends, at an earl
   ] as const) {
     const fixture = plainAndConfirming()
     fixture.tracker.leave(asClientId(1), { isEnding: true, isMoving: true })
-    // The fan-out forgets a client that it has stopped writing to.
+    // Like the real delivery code, discard the last written index of a client that is being closed.
     fixture.written.delete(asClientId(1))
     t.deepEqual(fixture.published, [])
     t.true(fixture.tracker.isAnyEnding)
@@ -401,7 +405,7 @@ test("a client's delivery confirmations are discarded when the log restarts from
   t.like(fixture.confirm(), { at: at(30) })
 })
 
-test('a resumed connection over the per-user limit leaves the backlog to the next connection', (t) => {
+test("a resumed connection over the per-user connection limit does not consume the user's backlog, so the next connection gets it", (t) => {
   const fixture = new Fixture()
   fixture.rows.set('user1', fullRow)
   t.plan(1)

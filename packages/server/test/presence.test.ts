@@ -1,6 +1,6 @@
 /**
- * The table of connected users is a pure function of the applied log: whatever was applied, truncated and applied again
- * meanwhile, it is what the final log makes it.
+ * The table of connected users depends only on the final applied log. Entries that were applied and later truncated
+ * leave no trace in it.
  */
 import test from 'ava'
 import fc from 'fast-check'
@@ -282,7 +282,7 @@ test("messages published during a redirect are in the user's backlog", (t) => {
   t.deepEqual(presence.row('ann')?.windows, [[1, 0]])
 })
 
-test('a delivery position counts, although its server was declared gone before it was logged', (t) => {
+test("a logout entry advances the user's delivery position even if its server has already been declared gone", (t) => {
   const sent = entryOf(2, 'activity', {})
   const gone = entryOf(2, 'gone', { server: homes[0]! })
   const log = [login(0, 1), sent, sent, gone]
@@ -312,7 +312,7 @@ test('a user has a limited number of named devices, and a further one is not rec
   t.true(presence.hasRoomFor('ann'))
 })
 
-test("a durable subscription that starts before a device's first logged login moves its cursor back, also if its server was declared gone", (t) => {
+test("a device's cursor moves back to the start of a durable subscription that predates its first login entry, even if its server was declared gone", (t) => {
   const device = 'bob\nphone'
   const activity = entryOf(1, 'activity', {})
   const login = entryOf(0, 'login', { connections: [[1, device]] })
@@ -355,7 +355,7 @@ test('the incremental index of backlogs equals a full scan of the rows', (t) => 
   )
 })
 
-test("the backlog index does not examine a connected user again until archiving reaches that user's log position", (t) => {
+test("the search for users with a backlog skips a connected user until archiving passes that user's delivery position", (t) => {
   const presence = applyAll(fresh(), [
     entryOf(0, 'login', { connections: [[1, 'ann']] }),
     entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }),

@@ -28,6 +28,6 @@ test('a contact whose host drops everything does not slow the probing of another
   t.true(isRoot)
   const gaps = dialledMs.slice(1).map((ms, k) => ms - dialledMs[k]!)
   t.true(gaps.length > 20)
-  // The two contacts are probed alternately, at most 1.5 s apart.
+  // Probes are at most 1.5 s apart and alternate between the two contacts, so each contact is probed about every 3 s.
   t.true(Math.max(...gaps) <= 3_200, `${Math.max(...gaps)} ms between two probes`)
 })

@@ -16,7 +16,7 @@ for (const [firstTerm, rules, kind] of [
   [cluster, 'incomplete', 'barrier'],
   [own, 'later', 'activity'],
 ] as const)
-  test(`a restarted server whose log begins in term ${firstTerm} ends its quarantine on becoming root, and checks the held entries in ACL mode "${rules}"`, (t) => {
+  test(`a restarted server that becomes root stops holding back unchecked entries, and rejects them only if its log is already the cluster's (first term ${firstTerm}, ACLs "${rules}")`, (t) => {
     const queue = new OutboundQueue()
     queue.add(EntryRun.of({ publisher: asPublisherId('p'), n: 1, kind: 'activity', body: Uint8Array.of(1) }))
     const known: string[] = []

@@ -59,7 +59,8 @@ test("applying the journal's net changes to a copy reproduces the queue", (t) =>
           t.deepEqual([...disk].sort(), [...queue].sort())
           continue
         }
-        // A queue reports only additions and removals that change it.
+        // Like the real queue, report to the journal only the addition of absent entries and the removal of present
+        // ones.
         const changes = pendingRuns(
           pendingIn([run]).filter((entry) => queue.has(keyOf(entry)) === (what === 'remove')),
         )

@@ -1,4 +1,7 @@
-/** A turn with only heartbeats or message traffic skips the housekeeping. Any other input causes a full turn. */
+/**
+ * An event-loop turn that handles only heartbeats or messages skips the server's housekeeping tasks. After any other
+ * input, all end-of-turn work runs.
+ */
 import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'

@@ -277,7 +277,7 @@ test('connections that do not log in are closed to free the reserved slots, olde
   t.like(resident({ command: 'PING' }).at(-1), { command: 'PONG' })
 })
 
-test('the log is shortened when its undo records would not fit the heap', (t) => {
+test('a server drops old log entries early if the data needed to undo them after a truncation would use too much heap', (t) => {
   const lone = new LoneCore({ limits: { quotaMemoryBytes: 4_194_304 } })
   const say = lone.connect()
   for (let round = 0; round < 10; round++) {

@@ -1,4 +1,7 @@
-/** Short reads of an archived batch of many topics list it once, and read each chunk at most twice. */
+/**
+ * An archived batch stores each topic's messages in separate chunks. A series of short reads from one batch must list
+ * its chunks only once, and read each chunk at most twice.
+ */
 import { asEpoch, asPublisherId, LogRun } from '@jwp/protocol'
 import { MemoryHistoryStore } from '@jwp/server/core'
 import test from 'ava'
@@ -70,7 +73,7 @@ for (const [title, topicOf] of [
   ['300 topics in turn', (index: number) => index % 300],
   ['scattered topics', (index: number) => (index * index) % 1_009],
 ] as const)
-  test(`archived messages of ${title} are read in order, and reading them one at a time has a bounded cost`, (t) => {
+  test(`archived messages (${title}) are read in order, and reading them one at a time takes few store accesses per message`, (t) => {
     const { store, read } = archiveOf(topicOf)
     const all = numbers(1, 2_000)
     t.deepEqual(

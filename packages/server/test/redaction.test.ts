@@ -159,7 +159,8 @@ const wrappers: Record<string, (message: LogEntry) => LogEntry> = {
   'a merged retained message': ({ topic, ...entry }) => {
     const { timestamp, publisher, n, body: line } = entry
     const body = encodeChange({ topic: topic!, timestamp, message: { publisher, n, line } }, platform)
-    // The merge follows the purge, so only the message's own timestamp shows that it is purged.
+    // The entry that a merge wraps around the message is newer than the purge. Redaction must therefore use the
+    // timestamp of the message inside.
     return { ...entry, kind: 'retained', body, timestamp: 2 * timestamp }
   },
 }

@@ -7,7 +7,7 @@ import { authenticate } from './support/authenticate.js'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
-/** The server under test has the name and the secret `me`. */
+/** The secret that the intruder presents. The correct secret of the server under test is `me`. */
 const secret = 'wrong'
 const intruder = { ...address('stranger'), secret: 'theirs' }
 
@@ -68,7 +68,8 @@ test('after refusing a hundred links, a server behaves exactly like one that was
   for (let i = 0; i < 100; i++) {
     const [question] = Object.values(firstMessages).slice(i % Object.keys(firstMessages).length)
     ask(asked, asLinkId(2 + 2 * i), question!)
-    // Keep both servers' time equal: 1 ms each for the link, its message and the end of the turn.
+    // `ask` has advanced the first server's time by 3 ms: 1 ms each for the link, its message and the end of the turn.
+    // Advance the second server equally.
     alone.pass(2)
     alone.turn()
   }

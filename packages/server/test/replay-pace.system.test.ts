@@ -1,4 +1,6 @@
-/** A long replay runs at full speed by itself, and in small steps with pauses beside live messages. */
+/**
+ * A long replay runs at full speed on an idle server. While there is live traffic, it runs in small steps with pauses.
+ */
 import test from 'ava'
 import { asClientId } from '@jwp/protocol'
 import type { ServerInput } from '@jwp/server/core'

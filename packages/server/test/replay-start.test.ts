@@ -16,7 +16,7 @@ Object.assign(losses, {
   endsWithPolicies: () => false,
   isAwaited: (after: number) => copy.isUnderWay && after < gone,
 })
-/** The log has dropped all of its ten entries. */
+/** The dependencies of `beginningOf`, with a log that has dropped all of its ten entries. */
 const needs = { platform, log, openReader } as unknown as Parameters<typeof beginningOf>[0]
 const answerTo = (time: number) =>
   beginningOf(needs, { time }, 10, { filters: ['a'], broadcasts: false }).answer

@@ -1,4 +1,7 @@
-/** Subscribers discard sequence numbers that they have already seen, so an expired key must not reuse its number. */
+/**
+ * A message that reuses an expired Idempotency-Key must get a new sequence number. With the earlier message's number,
+ * subscribers would discard it as a duplicate.
+ */
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { json, listen, publish } from './support/http-requests.js'

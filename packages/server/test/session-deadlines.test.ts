@@ -1,4 +1,6 @@
-/** When the root gives up the MQTT connections of a server that has left the tree. */
+/**
+ * How long the root waits, after a server has left the tree, before it declares that server's MQTT connections lost.
+ */
 import test from 'ava'
 import { asEpoch, asPublisherId } from '@jwp/protocol'
 import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
@@ -7,7 +9,8 @@ import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
 
 /**
- * Runs a root after the server of some sessions is gone. @returns each step's time and the session keys that it ended
+ * Runs the root's session timers after a server with `connected` MQTT connections has been declared gone.
+ * @returns for each batch of connections that the root declares lost, its time and its session keys
  */
 function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [number, string[]][] {
   const time = { nowMs: 0 }
@@ -67,7 +70,7 @@ function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [n
   return steps
 }
 
-/** @returns when the session was ended */
+/** Returns the time at which the root declares the gone server's only MQTT connection lost. */
 const lossOf = (silentUntilMs: number, expiredSessions = 0): number =>
   lossesOf(silentUntilMs, expiredSessions)[0]![0]
 

@@ -36,7 +36,7 @@ function runFor(server: ManualCore, ms: number): void {
 
 const kindsIn = (server: ManualCore): string[] => {
   const { entryAt, lastIndex } = server.core.inspect()
-  // The term's marker has a timestamp older than any retention, so it is dropped.
+  // The entry that starts the term has a timestamp older than any retention age, so the log has already dropped it.
   return Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)?.kind ?? 'dropped')
 }
 

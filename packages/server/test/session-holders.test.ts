@@ -1,4 +1,7 @@
-/** How a server announces its session holders in the log, and resolves conflicts with other servers. */
+/**
+ * A server logs a claim when one of its clients resumes a session. These tests cover those claims, and which client
+ * keeps a session that two servers claim.
+ */
 import {
   asClientId,
   asPublisherId,
@@ -215,7 +218,7 @@ test('a stale session claim that is logged after a newer one causes the newer on
   t.deepEqual(fixture.flush(), [])
 })
 
-test('a session claim in a truncated part of the log is not republished, since it is resent anyway', (t) => {
+test("if a server's claim to a session is truncated from the log, it publishes no second claim, because truncated entries are resent anyway", (t) => {
   const fixture = new Fixture()
   const stamp = fixture.resume()
   fixture.flush()

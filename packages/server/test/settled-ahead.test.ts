@@ -1,9 +1,12 @@
-/** Group members regain capacity from logged job acknowledgements before those are applied. */
+/**
+ * A consumer group member can be given a new job as soon as its acknowledgement of an earlier job is in the log, even
+ * before that entry is committed and applied.
+ */
 import test from 'ava'
 import { Group } from '#dist/core/broker/groups/group-rows.js'
 import { SettledAhead, type SettledAheadNeeds } from '#dist/core/broker/groups/settled-ahead.js'
 
-test("a finished job frees its worker's capacity before the commit and counts once, until its entry is applied or the term ends", (t) => {
+test("a job acknowledgement that is logged but not yet applied frees its worker's slot once, and is forgotten when the term ends", (t) => {
   const settle = (outcome: string, ...indexes: number[]) =>
     Buffer.from(JSON.stringify([{ does: 'settle', group: 'g', member: 1, lease: 'l', outcome, indexes }]))
   const bodies = [settle('done', 1, 2), settle('done', 2, 9), settle('failed', 3)]

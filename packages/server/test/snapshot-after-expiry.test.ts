@@ -31,7 +31,10 @@ const entry = (publisher: LogEntry['publisher'], n: number): LogEntry => ({
   body: new Uint8Array(0),
 })
 
-/** Rejoins a server whose disk has the start of the log and one unordered entry of `sleeper`, by snapshot. */
+/**
+ * Restarts a server whose disk has the first four log entries, and one queued entry of the publisher `sleeper` that is
+ * not in its log. The server then rejoins its parent and receives a snapshot.
+ */
 function backFromSleep(marks: readonly PublisherMark[]): ManualCore {
   const server = new ManualCore({
     remote: parent,

@@ -1,4 +1,7 @@
-/** A client's wait for the stable index travels up with its entries, and back down with the log. */
+/**
+ * A client can wait until every server has applied its message (ack level "everywhere"). That request travels to the
+ * root with the message, and the root sends the awaited log index back down with the log.
+ */
 import test from 'ava'
 import { StabilityDemand } from '#dist/core/replication/log/stability-demand.js'
 
@@ -11,7 +14,7 @@ test('a client\'s wait for an "everywhere" acknowledgement is reported to the pa
   t.is(demand.upTo, 0, 'the entry has no index yet')
 })
 
-test('at a root, the index awaited for an "everywhere" acknowledgement advances until all ready entries are ordered', (t) => {
+test('when a client asks for an "everywhere" acknowledgement, the root awaits the last entry that was ready to be ordered, and no later one', (t) => {
   const demand = new StabilityDemand()
   demand.placed(4, true)
   t.is(demand.upTo, 0, 'no client waits')
@@ -23,7 +26,7 @@ test('at a root, the index awaited for an "everywhere" acknowledgement advances 
   t.is(demand.upTo, 9, 'later entries are not waited for')
 })
 
-test('the log index for which clients await "everywhere" acknowledgements never decreases at a child, unless its log is truncated or restarted', (t) => {
+test('a child keeps the highest log index that awaits an "everywhere" acknowledgement, until its log is truncated or restarted', (t) => {
   const demand = new StabilityDemand()
   demand.learned(5)
   demand.learned(3)

@@ -1,4 +1,7 @@
-/** A session has one holder. A displaced holder is notified at any server; a client that only moves is not. */
+/**
+ * Only one client can use a session at a time. A client whose session is resumed by another client gets a takeover
+ * notice, at any server. A client that merely moves to another server gets none.
+ */
 import type { RunningServer } from '@jwp/server'
 import test, { type ExecutionContext } from 'ava'
 import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
@@ -75,7 +78,8 @@ test('of two clients that resume a session at once at two servers, one remains',
     const { resume } = await begin(t, root)
     const both = await Promise.all([b, c].map((server) => resumeAt(t, server, resume)))
     await Promise.race(both.map((client) => client.untilClosed()))
-    // Any takeover that could close the survivor too would arrive before its acknowledgement.
+    // Check that the other client stays connected: publish and wait for the acknowledgement. A takeover that wrongly
+    // closed this client too would arrive before that.
     const left = both.filter(({ closed }) => !closed)
     t.is(left.length, 1)
     left[0]!.send({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { round } })

@@ -52,7 +52,7 @@ test('without a clock server, timestamps catch up after the machine has slept, a
   t.is(event?.event, 'calendar-jumped')
   publish(server)
   t.true(Math.abs(stampOf(server) - server.now - hourMs) < 10, 'not an hour behind')
-  // The wall clock is set back: hybrid time continues.
+  // When the wall clock is set back, the server's timestamps must not follow it.
   server.turn({ type: 'calendar', unixMs: server.now - hourMs })
   server.pass(1_000)
   publish(server)

@@ -1,4 +1,7 @@
-/** The loader of `fs-native-extensions` recognises Alpine by one file. `binaries.system.test.ts` covers musl itself. */
+/**
+ * Imitates Alpine by pretending that /etc/alpine-release exists, which is all that the loader of `fs-native-extensions`
+ * checks. `binaries.system.test.ts` tests compatibility with musl itself.
+ */
 import fs from 'node:fs'
 import { intercept } from './patching.js'
 

@@ -25,7 +25,10 @@ function filesOpenIn(pid: number): string[] {
   })
 }
 
-/** An open file can be neither replaced nor moved with its folder. The parent process stands for other programs. */
+/**
+ * Like Windows, refuses a rename that would replace an open file or move a folder that contains one. Files open in the
+ * parent process count too, so that a test can play another program.
+ */
 function checkRename(args: readonly unknown[]): void {
   const [from, to] = args.map((path) => resolve(String(path)))
   const open = [process.pid, process.ppid].flatMap(filesOpenIn)

@@ -1,4 +1,7 @@
-/** A lone core with operator commands, and an account provider whose tokens are the account's JSON. */
+/**
+ * A single-server core with helpers for operator commands. Its fake account provider reads each login token as JSON
+ * with the username and ACL rules.
+ */
 import type { AccessKind, SessionRule, Verdict } from '@jwp/protocol'
 import type { ServerEffect, ServerInput, StoredState } from '@jwp/server/core'
 import { LoneCore } from './lone-core.js'

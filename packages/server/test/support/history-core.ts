@@ -81,7 +81,7 @@ export class HistoryCore {
         return [{ type: 'history-stored' }]
       },
     )
-    // A restarted server waits for others during the grace period.
+    // A restarted server first looks for its former cluster. Let that grace period pass, so that it becomes root.
     if (restored !== undefined) this.lone.pass(3_000)
     this.#send = this.lone.connect()
   }
@@ -149,7 +149,10 @@ export class HistoryCore {
     this.#change({ does: 'purge', filter, by: 'test' })
   }
 
-  /** @returns the numbers of the messages, once retention has run */
+  /**
+   * Publishes `count` numbered messages, and advances time so that retention runs.
+   * @returns the messages' numbers
+   */
   publish(topic: string | ((k: number) => string), count: number, text = 'x'.repeat(1_000)): number[] {
     const numbers = range(this.#published, (this.#published += count))
     this.#send(
@@ -223,8 +226,8 @@ export class HistoryCore {
   }
 
   /**
-   * Opens an MQTT connection. `send` runs one turn and returns all packets received so far. `close` and `tick` also add
-   * a close or a tick to that turn.
+   * Opens an MQTT connection. Each returned function passes packets to the core in one turn, and returns all packets
+   * received so far. In that same turn, `close` also closes the socket, and `tick` also fires the core's timer.
    */
   openMqtt(): Record<'send' | 'close' | 'tick', (...packets: mqtt.ClientPacket[]) => mqtt.ServerPacket[]> {
     const client = asClientId(1_000 + this.#packets.size)

@@ -98,7 +98,7 @@ export class InnerNode {
     this.#log({ ...marker, publisher: asPublisherId('other'), n: ++this.#learned, kind, body })
   }
 
-  /** Returns the entries that the core has sent to its parent as committed log entries. */
+  /** Acts as the parent: takes the entries that the core has forwarded, and replicates them back to it as committed. */
   commitForwarded(): void {
     const batches = this.sentTo(this.parent, 'UP')
     for (const message of batches)

@@ -88,7 +88,8 @@ function changeFrom(before: StoredState, turn: Turn, number: number): StoreChang
   const kept = countOf(state.runs)
   if (turn.cut >= 0) apply({ cutTo: state.base.index + kept - Math.floor(turn.cut * kept) })
   if (turn.append.length > 0) apply({ append: appended(state, turn.append, number) })
-  // Tables come from entries, so a log that has never had one cannot change them.
+  // A drop also changes the state tables. Those are derived from log entries, so generate no drop until the log has had
+  // an entry.
   if (turn.drop >= 0 && lastOf(state) > 0)
     apply({ drop: dropped(state, Math.ceil(turn.drop * countOf(state.runs))) })
   const waiting = pendingIn(before.queue)

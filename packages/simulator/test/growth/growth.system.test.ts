@@ -12,7 +12,7 @@ for (const servers of [10, 50]) {
     t.is(said.length, 2)
     const [load] = figures.loads
     t.true(load!.activities > 10)
-    // Each of the 40 clients has got each activity.
+    // Each of the 40 clients has received every message.
     t.is(load!.deliveries, load!.activities * 40)
     // Every server but the root gets the log, in batches; none gets it twice.
     t.true(load!.messagesPerActivity < 6 * servers)

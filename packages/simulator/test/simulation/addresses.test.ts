@@ -16,7 +16,8 @@ interface PlannedClient {
 const twinsOf = ({ faults }: WorldPlan): PlannedClient[] => faults.filter((fault) => fault.kind === 'twin')
 
 const clientsOf = (plan: WorldPlan): PlannedClient[] => [
-  // The publishers of a long split stay on their sides. No server dies in those runs. A probe measures one server.
+  // Exclude the clients that deliberately know only some servers. `left` and `right` must stay on their sides of a long
+  // partition, in runs where no server dies. A probe client measures a single server.
   ...plan.clients.filter(({ name, isProbe }) => name !== 'left' && name !== 'right' && isProbe !== true),
   ...(plan.mqttClients ?? []),
   ...(plan.workers ?? []),
@@ -24,7 +25,7 @@ const clientsOf = (plan: WorldPlan): PlannedClient[] => [
   ...twinsOf(plan),
 ]
 
-// The `strict-` mixes have the same clients, and are skipped.
+// Skip the `strict-` fault mixes, because they generate the same clients as the other mixes.
 for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('strict-')) as FaultMix[]) {
   test(`every client in a generated plan knows all servers (${mix})`, (t) => {
     let twins = 0

@@ -15,7 +15,10 @@ interface Operation {
   readonly shares?: { readonly end?: string; readonly indexes: number[] }[]
 }
 
-/** The indexes of the jobs that a member's server lacked, and of those that the root gave up. */
+/**
+ * Runs the plan. Returns its violations, and two sets of job indexes: `lacked` for jobs whose message a member's server
+ * did not have, and `missed` for jobs that the root reported as missed.
+ */
 function run(world: WorldPlan) {
   const [lacked, missed] = [new Set<number>(), new Set<number>()]
   const note = ({ outcome, indexes = [], shares = [] }: Operation): void => {

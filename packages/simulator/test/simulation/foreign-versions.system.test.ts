@@ -88,7 +88,7 @@ test('a server that is looking for a parent still includes a server with an inco
   const { world, judge, watch } = begin()
   world.crash(world.server('s0')!)
   world.crash(world.server('s1')!)
-  // s0 is the nearest ancestor of both survivors.
+  // Replace s0 with an incompatible server. Both survivors, s2 and s3, will poll it because it was their ancestor.
   world.startForeign('s0', { era: 'newer', knockEveryMs: undefined })
   world.advance(5_000)
   for (const host of ['s2', 's3'])

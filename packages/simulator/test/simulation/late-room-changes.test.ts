@@ -1,4 +1,7 @@
-/** A change of a room member is held up at one server, while the member does the opposite at another. */
+/**
+ * A client's request to join or leave a room is delayed at one server. Meanwhile the client makes the opposite request
+ * at another server, which must win.
+ */
 import { nodePlatform } from '@jwp/simulator'
 import { World, type WorldPlan } from '@jwp/simulator/world'
 import test from 'ava'

@@ -48,8 +48,9 @@ for (const qos of [1, 2] as const)
       t.deepEqual(violations, [])
       const got = clients[0]!.inbound.delivered.map(({ text }) => text)
       const sent = clients[1]!.outbound.all.map(({ text }) => text)
-      // After the grace period the isolated server acknowledges messages, and the merge orders those last. A checker
-      // verifies the retained value.
+      // With the short grace period, the isolated server starts to acknowledge messages during the partition. The merge
+      // appends those after newer messages, so the order differs. A simulator checker verifies the final retained
+      // value.
       if (willGraceMs === 500) t.notDeepEqual(got, sent)
       t.deepEqual(willGraceMs === 500 ? got.toSorted() : got, willGraceMs === 500 ? sent.toSorted() : sent)
       t.is(clients[0]!.inbound.delivered.findLast(({ retain }) => retain)?.text, sent.at(-1), 'at a bridge')

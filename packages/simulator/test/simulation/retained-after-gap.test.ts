@@ -1,4 +1,7 @@
-/** The checker of late subscriptions accepts one retained copy of a message per gap, and no other duplicate. */
+/**
+ * Tests the simulator's checker for subscriptions that start during a run. After each gap, a subscriber may get a
+ * message once more as a retained message. Any other duplicate is a violation.
+ */
 import type { World } from '@jwp/simulator/world'
 import test from 'ava'
 import { createCheckedRun } from '#dist/world/checks/checked-run.js'

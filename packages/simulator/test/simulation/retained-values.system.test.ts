@@ -1,4 +1,7 @@
-/** Only strict-mode plans include clients of expiring retained values. These runs add them in the default mode. */
+/**
+ * The simulator generates clients that use expiring retained values only in strict mode. This test adds such clients to
+ * runs in the default mode.
+ */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { drawPlan, faultMixes, runPlan } from '@jwp/simulator/world'
@@ -7,7 +10,8 @@ test('in the default mode, reads and watchers of retained values survive crashes
   let reads = 0
   for (let seed = 1; seed <= 30; seed++) {
     const plan = drawPlan(seed, faultMixes.processes)
-    // The checkers of these plans expect no further clients.
+    // Skip plans with named users, load balancing or topic clients, because their checkers do not allow for extra
+    // clients.
     if (plan.users !== undefined || plan.balance === true || plan.clients.some(({ topics }) => topics))
       continue
     const { violations, coverage } = runPlan({ ...plan, leaseClients: 3 }, nodePlatform)

@@ -88,7 +88,7 @@ for (const [keeping, expiring] of [
     reader.readEverywhere()
     world.advance(1_000)
     const walks = reader.walks.filter(({ at, filter }) => at !== undefined && filter === 'team/red')
-    // The 30th message is from about 10 s.
+    // Message 30 was published at about 10 s, during the partition. It must be readable at all four servers.
     t.deepEqual(
       walks.map(({ pages }) => pages.some(({ messages }) => messages.some(({ n }) => n === 30))),
       [true, true, true, true],

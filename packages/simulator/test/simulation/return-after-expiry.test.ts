@@ -1,6 +1,6 @@
 /**
- * A server returns with a message in its queue that was logged without its knowledge, or a client with messages that it
- * keeps for resending. Neither is logged again, even if the session has expired by then.
+ * After a long absence, a server or a client may resend a message without knowing that it is already in the log. The
+ * message must not be logged again, even if its session has expired meanwhile.
  */
 import { nodePlatform } from '@jwp/simulator'
 import { whyNotConverged, World, type ClientPlan, type WorldPlan } from '@jwp/simulator/world'

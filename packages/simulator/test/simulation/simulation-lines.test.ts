@@ -1,4 +1,4 @@
-/** The summary of `jwp sim` says what its verdict does not cover. */
+/** The summary of `jwp sim` must name the guarantees that the runs did not check. */
 import test from 'ava'
 import { linesOfSummary } from '#dist/run/simulation-lines.js'
 import type { SimulationSummary } from '#dist/run/tally.js'

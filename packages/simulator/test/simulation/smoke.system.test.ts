@@ -8,7 +8,7 @@ const seedsPerTest = 25
 const blocks = (first: number, count: number): number[] =>
   Array.from({ length: count }, (_, k) => first + k * seedsPerTest)
 
-// sample.test.ts runs seed 1001.
+// These seeds add to seed 1001, which sample.test.ts runs for every fault mix.
 for (const mix of Object.keys(faultMixes) as FaultMix[])
   test(`all guarantees hold under the fault mix "${mix}", seeds 1003 to 1005`, (t) => {
     for (let seed = 1003; seed <= 1005; seed++) assertGuarantees(t, seed, mix)

@@ -32,7 +32,10 @@ const cut = (world: World, host: string, others: readonly string[]): (() => void
     (from, to) => (from === host && others.includes(to)) || (to === host && others.includes(from)),
   )
 
-/** Whether the commit index advances in time, apart from what is in flight now. */
+/**
+ * Whether the commit index advances within `ms`. The first 50 ms do not count, because entries already in flight may
+ * still commit then.
+ */
 function commitsWithin(world: World, ms: number): boolean {
   const highest = (): number => Math.max(...world.alive().map(({ core }) => core.inspect().commit))
   const inFlightMs = 50

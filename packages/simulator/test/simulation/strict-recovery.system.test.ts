@@ -1,4 +1,7 @@
-/** Strict mode where an operator is involved: a rolled-back record, promotions, drains and restores. */
+/**
+ * Recovery in strict mode that involves an operator: forced promotions, drains, restores from backup, and a rollback of
+ * the term and membership that the clock server stores.
+ */
 import test, { type ExecutionContext } from 'ava'
 import { restoredState, type BackupMessage } from '@jwp/server/core'
 import { nodePlatform } from '@jwp/simulator'
@@ -133,7 +136,11 @@ test("a root elected from the clock's rolled-back state stops once a server that
   t.deepEqual(cluster.roots, [])
 })
 
-/** s2 misses many compare-and-sets, and is promoted. @returns the texts of those that succeeded */
+/**
+ * Keeps s2 down while many compare-and-set writes complete. Then crashes the other servers, and promotes s2, which
+ * lacks those writes.
+ * @returns the texts of the writes that succeeded
+ */
 function promotedWithout(t: ExecutionContext, cluster: Cluster, lose: () => void): string[] {
   const { world } = cluster
   cluster.crash('s2')
@@ -245,13 +252,15 @@ for (const balance of [true, false]) {
     ['s0', 's1'],
   ])
     test(`concurrent drains of ${names.join(' and ')} are not done until one is cancelled, ${mode}`, (t) => {
-      // With equal latencies, both pass the first check before either is draining.
+      // With equal latencies, both servers pass the initial check that they may drain before either of them has started
+      // draining.
       const cluster = new Cluster(3, { balance, network: { latencyMs: [5, 5], jitter: 0 } })
       const { world } = cluster
       const servers = names.map((name) => world.server(name)!)
       const isAnyDone = (): boolean => servers.some(({ core }) => core.drainProgress.isDone)
       servers[1]!.receive({ ...drain, request: 0 })
-      // The root is already connected to the clock, which saves it a round trip.
+      // Delay the root's request so that both drains start together. The root is already connected to the clock, so it
+      // would otherwise be a round trip ahead.
       if (names[0] === 's0') world.advance(10)
       servers[0]!.receive({ ...drain, request: 0 })
       t.false(world.advanceUntil(isAnyDone, 5_000, 5))

@@ -1,6 +1,7 @@
 /**
- * Tests the account checker: a login with a non-current password is excused only while that password's entry is
- * truncated.
+ * Tests the simulator's account checker. A client that is logged in with a password other than the current one is
+ * normally a violation. It is allowed only if the entry that set this password was truncated from the log, and has not
+ * been logged again.
  */
 import { asEpoch, asPublisherId, type LogEntry } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
@@ -58,7 +59,7 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
   }
 }
 
-test('the account checker excuses a password whose entry was truncated, even repeatedly, until it is logged again', (t) => {
+test('the account checker allows a login whose password change was truncated from the log, until that change is logged again', (t) => {
   const turn = checker()
   turn(here, ['red', 'green', 'blue'], 'blue')
   t.deepEqual(turn(here, ['red', 'green'], 'blue'), [])
@@ -66,7 +67,7 @@ test('the account checker excuses a password whose entry was truncated, even rep
   t.deepEqual(turn(here, ['red', 'blue', 'pink'], 'blue'), accused)
 })
 
-test('the account checker excuses no password other than the one whose entry was truncated', (t) => {
+test('after a password change is truncated, the account checker still reports logins with older or unknown passwords', (t) => {
   const turn = checker()
   turn(here, ['red', 'green', 'blue'], 'blue')
   t.deepEqual(turn(here, ['red', 'green'], 'red'), accused)

@@ -1,4 +1,7 @@
-/** Two ways to get a second root in default mode: a pause of the first, and a link that stays broken. */
+/**
+ * Outside strict mode, a cluster can have two roots for a while. These tests cause that by pausing the root, and by
+ * keeping one link broken.
+ */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { runPlan, World, type WorldPlan } from '@jwp/simulator/world'
@@ -27,7 +30,7 @@ const planOf = (seed: number, faults: WorldPlan['faults'], harmMs: number): Worl
   healWithinMs: 30_000,
 })
 
-test('a pause of a root with most publishers truncates nothing that was delivered', (t) => {
+test('pausing a root that serves most of the publishers truncates no delivered message from the log', (t) => {
   for (const forMs of [1_500, 2_000, 2_500, 4_000, 8_000]) {
     const pause = { kind: 'pause', atMs: 1_500, forMs, target: { part: 'root' } } as const
     const { violations, orderPromise } = runPlan(planOf(forMs, [pause], forMs + 2_000), nodePlatform)

@@ -1,6 +1,7 @@
 /**
- * A process of its own for one mutant: runs its stored plan, and prints the guarantee that breaks only with the mutant;
- * nothing, if none does. Arguments: the mutant as JSON, and `keep` to search for a new plan, shrink it and store it.
+ * Tests one mutant (a deliberately injected bug) in a separate process. Runs the simulation plan stored for the mutant,
+ * and prints the guarantee that is violated only with the mutant, if there is one.
+ * Arguments: the mutant as JSON, and optionally `keep` to search for a new plan, shrink it and store it.
  */
 import { readFile } from 'node:fs/promises'
 import { register } from 'node:module'
@@ -29,8 +30,8 @@ const mutated = (await import(`${import.meta.resolve('@jwp/simulator/world')}?mu
 }
 
 /**
- * Seeds to try with the stored plan. It runs quickly, and other random delays often restore a timing that a code change
- * has shifted.
+ * How many other seeds to try when the stored plan no longer exposes the mutant. Often a code change has only shifted
+ * the timing, which other random delays can restore. The plan is small, so each try is quick.
  */
 const maxOtherSeeds = 400
 
@@ -39,7 +40,10 @@ if (!isKeeping) {
   if (smallPlan !== undefined) reportIfExposed('its small world', smallPlan)
 } else if (smallPlan === undefined || !tryOtherSeeds(smallPlan)) await searchNewPlan()
 
-/** The same servers, clients and faults, with other delays. */
+/**
+ * Reruns the plan with other seeds, which changes only its random delays. Returns whether one of them exposes the
+ * mutant.
+ */
 function tryOtherSeeds(plan: WorldPlan): boolean {
   for (let seed = 1; seed <= maxOtherSeeds; seed++)
     if (reportIfExposed(`its small world with seed ${seed}`, { ...plan, seed })) return true

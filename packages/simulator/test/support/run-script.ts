@@ -32,7 +32,7 @@ function planFor(commands: readonly Command[]): WorldPlan {
   const seed = Number(commands.find(({ verb }) => verb === 'seed')?.rest ?? quietPlan.seed)
   return {
     ...quietPlan,
-    // MQTT sessions expire with the backlog.
+    // `backlogMs` also caps the expiry of MQTT sessions, and is 0 by default in the simulator.
     ...(commands.some(({ verb }) => verb === 'mqtt') && { limits: { backlogMs: 3_600_000 } }),
     ...(commands.some(({ verb }) => verb === 'watch') && {
       isWatched: true,
@@ -276,7 +276,10 @@ class ScriptRunner {
     })
   }
 
-  /** The checkers take their excuses from the plan, so the script adds its partitions there. */
+  /**
+   * Partitions these hosts from all others. Also adds the partition to the plan's faults, which the checkers read to
+   * decide which guarantees apply.
+   */
   #part(side: readonly string[]): void {
     const world = this.#world
     const fault = {

@@ -1,6 +1,6 @@
 /**
- * Writes a readable transcript of a small simulation. Polls, join checks, log replication, receipts, heirs and refusals
- * appear only if the script's `show` command asks for them.
+ * Writes a readable transcript of a small simulation. Some messages appear only if the script's `show` command asks for
+ * them: election polls, join checks, log replication, batch acknowledgements, the order of succession and refusals.
  */
 import type { Address, ClientId, LinkId, PublisherId, ServerCommand, ServerMessage } from '@jwp/protocol'
 import type { mqtt, ServerEvent } from '@jwp/server/core'
