@@ -5,7 +5,7 @@ import { spreadOf, type Spread } from './spread.js'
 
 const clientCount = 2_000
 const loginsAtOnce = 8
-/** Fewer users keep the setup short: each registration is a hash. */
+/** Clients share accounts to keep the setup short, because each registration computes a slow password hash. */
 const devicesPerUser = 10
 /** All clients share one address, so exempt it from the per-address limits. */
 const flags = ['--trusted-address', '127.0.0.1']

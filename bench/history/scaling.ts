@@ -4,7 +4,7 @@ import { BenchCluster, pause } from '../processes.js'
 import { LineClient, publish } from './line-client.js'
 
 const token = 'the operator of this benchmark'
-/** CPU time is counted in ticks of 10 ms. */
+/** How long each measurement runs. It must be long, because the kernel counts CPU time in ticks of 10 ms. */
 const measuredMs = 3_000
 const backlogJobs = 200_000
 
@@ -22,7 +22,7 @@ async function operate(port: number, path: string, body: object): Promise<void> 
   if (!answer.ok) throw new Error(text)
 }
 
-/** Adds a rule and resets it in turn, beside a subscriber that is checked against each change. */
+/** Each request alternately adds or removes one ACL rule, which makes the server recheck a connected subscriber. */
 const aclChange: Setup = async (cluster, rules) => {
   const { port } = await cluster.startServer(undefined, ['--operator-token', token])
   const change = (k: number, verdict: string): Promise<void> =>

@@ -6,7 +6,7 @@ const text =
   '{"command":"ACTIVITY_BROADCAST","activity":{"authenticated_user":"u00","seq":"00000000","ts":"0000000000","msg":"hello, everyone"}}'
 const beforePad = text.length - '"}}'.length
 
-/** Offset of the activity's first key in the payload. */
+/** Offset of `"authenticated_user"`, the first key of the message body, in the payload. */
 export const keyAt = text.indexOf('"authenticated_user"')
 const publisherAt = text.indexOf('"u00"') + 2
 const seqAt = text.indexOf('"seq":"') + 7

@@ -34,7 +34,7 @@ export class PeerProcesses {
     readonly ports: readonly number[],
   ) {
     this.folder = mkdtempSync(join(tmpdir(), `jwp-peers-${name}-`))
-    // An error in a callback ends a benchmark without passing any `finally`.
+    // Also kill the processes at exit, because an uncaught error in a callback skips the benchmark's `finally` blocks.
     process.once('exit', this.killAll)
   }
 

@@ -2,7 +2,10 @@
 import { dark, light } from '../palette.js'
 export interface Bar {
   readonly title: string
-  /** JWP's advantage as a factor: one extreme, the median and the other extreme. */
+  /**
+   * How many times better JWP is than its peer. The median is in the middle, between the two ends of the measured
+   * range.
+   */
   readonly factors: readonly number[]
 }
 

@@ -121,7 +121,7 @@ const presenceRow = (id: string, title: string, options: Row['options']): Row =>
   id,
   title: `presence, chain of 3, ${title}`,
   workload: presence,
-  // A round is never cut short, and takes minutes on a busy machine.
+  // A long timeout: a round of joins and leaves always runs to its end, and takes minutes on a busy machine.
   limitSeconds: 900,
   options,
   systems: pick(systems, 'jwp'),

@@ -60,7 +60,8 @@ const atFirstUse = {
     )
     onLoad({ filter: /./, namespace: 'at-first-use' }, ({ pluginData: { path, resolveDir } }) => ({
       resolveDir,
-      // The proxy is the prototype, because esbuild copies a module's own properties on import.
+      // Export an object that inherits from the lazy-loading Proxy. On import, esbuild copies a module's own properties
+      // but keeps its prototype, so reads still reach the Proxy.
       contents: `let loaded
         const get = (_, name) => (name === '__esModule' ? undefined : (loaded ??= require('${path}'))[name])
         module.exports = Object.create(new Proxy({}, { get }))`,

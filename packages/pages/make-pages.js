@@ -44,7 +44,10 @@ const leftOut = pathFilter(
   ].join('|')})\\.js$`,
 )
 
-/** Components that every server has, but that stay idle without MQTT clients, topics, accounts and operators. */
+/**
+ * Classes that the playground's bundle replaces with stubs. They do nothing without MQTT clients, topics, accounts and
+ * operators.
+ */
 const idle = {
   'client/dist/core/consuming': 'Consuming',
   'client/dist/core/history-pages': 'HistoryPages',

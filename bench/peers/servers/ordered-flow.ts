@@ -1,7 +1,7 @@
 /**
- * JWP's message flow and nothing else, for the baseline servers. Blocks of messages go up, and each server answers HELD.
- * The root asks a clock for numbers, sends the log to its children, and commits what all of them have. There is one
- * frame per link and turn, and no healing or resuming.
+ * A minimal imitation of JWP's replication, for the baseline servers. Blocks of messages travel towards the root, and
+ * each parent acknowledges them with HELD. The root gets timestamps from a clock, sends the log to its children, and
+ * commits what all of them have. Each link sends one frame per event-loop turn. There is no failover or resuming.
  */
 import { connect, createServer, type Socket } from 'node:net'
 import type { Journal } from './journal.js'

@@ -1,6 +1,6 @@
 /**
- * The baseline for one topic: every line goes through JWP's message flow to every reader, and is never parsed.
- * A client's first line is its role; `P` only publishes.
+ * The baseline server for one topic. It replicates every line as JWP would, and delivers it to every reader without
+ * parsing it. A client's first line is its role; `P` only publishes.
  * argv: port root clockPort, or: port below-root|deeper parentPort
  */
 import type { Socket } from 'node:net'

@@ -133,7 +133,7 @@ export async function startCluster(
       env,
     )
     await untilOpen(port)
-    // A strict root is not healthy alone.
+    // In strict mode, do not wait for the first server: it becomes healthy only after another one has joined.
     if (server > 0 || !flagsOf(server, folder).includes('--strict'))
       await until(() => isHealthy(port), `server ${port} is healthy`, timeoutMs)
   }

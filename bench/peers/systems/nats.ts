@@ -82,8 +82,9 @@ export const nats: System = {
 }
 
 /**
- * Readers use ordered consumers. The minimal publisher awaits no acknowledgements, and is bounded by the window. The
- * library's publisher awaits each one, to preserve order and at-least-once delivery.
+ * JetStream, read through ordered consumers. The benchmark's own client publishes without awaiting acknowledgements,
+ * with up to `window` messages in flight. The client built on the `nats` library awaits each acknowledgement, to
+ * preserve order and at-least-once delivery.
  */
 export const jetstream: System = {
   name: 'nats-jetstream',
@@ -149,7 +150,7 @@ export const jetstream: System = {
     async work(processes, server, concurrency, take) {
       const wire = jetstreamWorkerWire(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer}`, `w.${server}`, take)
       const connection = await RawConnection.open(processes.portOf(server), wire)
-      // The consumer's leader drops a pull that arrives before the subscription has propagated.
+      // Let the inbox subscription reach all NATS servers first, or the consumer's leader would drop the pull request.
       await pause(300)
       connection.publish(Buffer.from(String(concurrency)))
     },

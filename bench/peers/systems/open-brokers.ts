@@ -38,7 +38,7 @@ export const openBrokers: readonly OpenBroker[] = [
     name: 'jwp-mqtt-counted',
     note: 'the same, and each server counts its allocations',
     start(servers, cpuProfiles) {
-      // A cell is a process of its own, and the servers inherit its environment.
+      // The servers inherit this variable. Other measurements do not, because each runs in its own process.
       process.env['NODE_OPTIONS'] = `--import=${pathToFileURL(serverFile('allocation-counter')).href}`
       return onDisk.start(servers, cpuProfiles)
     },

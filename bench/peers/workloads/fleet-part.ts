@@ -15,7 +15,7 @@ const options = JSON.parse(process.argv[2]!) as PartOptions
 const traffic = new Traffic(options.ports, options, options.first)
 const delaysUs: number[] = []
 
-/** Reports on the stage that has ended, and waits for the end of the next one. */
+/** Sends the finished stage's figures to the parent process, and waits for its signal to continue. */
 async function report(figures: Figures = {}): Promise<void> {
   process.send!(figures)
   await once(process, 'message')

@@ -28,7 +28,7 @@ export async function ingest(options: CellOptions): Promise<Outcome> {
       Array.from({ length: publisherCount }, async (_, k) => ({
         connection: await system.connect(processes, k % servers, `p${k}`, 'publisher'),
         sent: 0,
-        /** How many readers have each of its blocks. */
+        /** For each block of this publisher's messages, the number of readers that have received it. */
         have: [] as number[],
       })),
     )

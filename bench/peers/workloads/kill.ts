@@ -43,7 +43,8 @@ export async function kill(options: CellOptions): Promise<Outcome> {
     const victim = options.killsLeader === true ? ((await system.leader?.(processes)) ?? 0) : 1
     const survivors = [...processes.ports.keys()].filter((server) => server !== victim)
     const killsBroker = system.killBroker !== undefined
-    // A server that loses its broker must keep what it publishes, as well as what it receives.
+    // If a broker is killed, put one publisher at the server that loses it, to test outgoing as well as incoming
+    // messages.
     const publishers = [firstAt(survivors[0]!), firstAt(killsBroker ? victim : survivors.at(-1)!)]
     let killedMs = 0
     for (const client of clients) {

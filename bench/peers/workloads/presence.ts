@@ -95,7 +95,8 @@ async function playRound(
   })
   await phase('leave', (seat) => seats[seat]!.leave())
   await forEachIndex(seats.length, callsAtOnce, (seat) => seats[seat]!.close())
-  // A server answers in order, so the cost of closing stays out of the next round.
+  // Wait until the servers have closed the rooms, so that the next round does not measure that work. Any request will
+  // do, because a server answers in order.
   await Promise.all(connections.map((connection) => connection.history('bench/none', { limit: 1 })))
   costs.rounds++
 }

@@ -1,4 +1,7 @@
-/** Thousands of MQTT clients with random senders and topics: at full load, at a low rate, or in lockstep for counts. */
+/**
+ * Workloads for thousands of MQTT clients with random senders and topics: at full load, at a low rate, or one batch at
+ * a time to count the servers' allocations and system calls.
+ */
 import { pause } from '../../processes.js'
 import { quantile } from '../../spread.js'
 import { bottleneck, figuresOf } from '../machine-use.js'
@@ -74,7 +77,10 @@ export const quietFleet = withTraffic(async ({ options, processes, traffic, conn
   return { figures: { worstMs, p99Ms, connectMs, ...figuresOf(use) } }
 })
 
-/** Each batch is sent when the previous one has been delivered, so a server's turns are much alike in every run. */
+/**
+ * Counts the servers' work per message. Each batch is sent after the previous one has been delivered, so that a server
+ * groups its work in much the same way in every run.
+ */
 export const countedTraffic = withTraffic(async ({ processes, traffic }) => {
   const exchange = async (batches: number): Promise<void> => {
     for (let k = 0; k < batches; k++)
@@ -82,7 +88,7 @@ export const countedTraffic = withTraffic(async ({ processes, traffic }) => {
         traffic.onDelivery = () => traffic.delivered === traffic.sent && resolve()
         traffic.publish(lockstep.batch)
       })
-    // The sessions' progress is logged after a delay.
+    // Servers write the sessions' progress to the log after a delay. Wait, so that this work is included.
     await pause(500)
   }
   await exchange(lockstep.warmUpBatches)

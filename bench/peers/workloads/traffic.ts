@@ -47,7 +47,7 @@ export class Traffic {
     this.#lastSeq = new Int32Array(publishers)
     this.#lastReceiver = new Int32Array(publishers)
     this.#devices = filters.map((own, k) => {
-      // The second choice varies, so that the survivors of a crash share its clients.
+      // Rotate each client's fallback servers, so that a crashed server's clients spread over all survivors.
       const others = servers.filter((_, n) => n !== k % servers.length)
       const turn = Math.floor(k / servers.length)
       const fallbacks = others.map((_, n) => others[(turn + n) % others.length]!)

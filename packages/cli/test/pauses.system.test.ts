@@ -73,8 +73,8 @@ test.serial(
     paused.pause()
     const orphaned = (): string[] => six.serverEvents.orphanedBetween(fromMs, performance.now(), 'a').sort()
     await eventually('its children find it dead', () => orphaned().length >= 2)
-    // On a busy machine the election outlasts the three seconds. The loser attaches to the first server that accepts
-    // it: the new root, or d, e or f.
+    // Wait for b or c to become root, which can take over three seconds on a busy machine. Compare roots rather than
+    // parents, because the election's loser may attach below d, e or f.
     await eventually('one of them leads the other one', async () => {
       const [aboveB, aboveC] = await six.rootsOf('b', 'c')
       return aboveB === aboveC && (aboveB === 'b' || aboveB === 'c')

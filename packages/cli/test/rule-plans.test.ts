@@ -68,7 +68,7 @@ function allowedBy(rules: RuleSet<AclRule>, isOpen: boolean): boolean[] {
       acl.allows(subject, 'subscribe', topic),
     ]),
     ...['g', 'ann', 'other', '{user}'].map((name) => acl.allowsGroup(subject, name)),
-    // Clients cannot publish to this topic, whatever the rules say.
+    // Check only subscribing, because no rule can allow a client to publish to this topic.
     acl.allows(subject, 'subscribe', '$sys/events'),
     acl.opens(subject, 'a/#'),
     acl.allowsPresence(subject),
@@ -143,7 +143,10 @@ test('applying an ACL file temporarily needs one extra rule to widen a rule, and
   t.is(peakSize(1, planAcl(old, allowing('publish # users')).flat()), 2)
 })
 
-/** Whether a topic has the same policy as in `bound`, and shares that policy's bytes with no further topic. */
+/**
+ * For each topic, whether `state` retains at least as much as `bound`: the same policy applies, and no extra topic
+ * shares that policy's byte limit.
+ */
 function keepsAsMuch(state: RuleSet<Policy>, bound: RuleSet<Policy>): boolean[] {
   const [now, then] = [state, bound].map((policies) => {
     const index = new PolicyIndex([...policies.values()])

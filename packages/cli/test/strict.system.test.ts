@@ -1,4 +1,7 @@
-/** Strict mode with real processes: partitions, a lost or damaged record at the clock, and conversion. */
+/**
+ * Strict mode with real processes: partitions, loss of or damage to the cluster state that the clock stores, and
+ * switching an existing cluster to strict mode.
+ */
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'

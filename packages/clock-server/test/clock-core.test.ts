@@ -56,7 +56,7 @@ test('a granted timestamp is never rejected as too far ahead, even after the wal
   if (far?.type !== 'GRANT') return t.fail(JSON.stringify(far))
   const last = far.start + 2
   t.deepEqual(ask(core, time(2, 1, last), someday), [{ type: 'GRANT', nonce: 2, start: last + 1, count: 1 }])
-  // The same holds for an earlier run's grants, which the stored ceiling covers.
+  // After a restart, the clock also accepts timestamps that it issued before, since they are below its stored ceiling.
   const { ceiling } = core.state
   const again = new ClockCore({ ...defaultClockCoreOptions, ceiling })
   const [granted] = ask(again, time(3, 1, last + 1), someday)

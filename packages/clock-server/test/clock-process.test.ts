@@ -45,7 +45,7 @@ test('logging a note after the clock has stopped does not throw, since a signal 
   t.notThrows(() => {
     clock.note('too late')
   })
-  // A write to the closed logger would emit an error event asynchronously, which ends the process.
+  // Wait one event-loop turn, because a write to the closed logger would crash the process asynchronously.
   await new Promise(setImmediate)
 })
 

@@ -1,4 +1,6 @@
-/** The first release's lock file names a process and its start time, which only /proc can confirm. */
+/**
+ * Lock files written by JWP's first release hold a process id and its start time. Detecting a reused id needs /proc.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -11,7 +11,8 @@ function settled(): { clocks: SimulatedClocks; leader: number; others: number[] 
   const clocks = new SimulatedClocks(equal)
   clocks.run(2 * leaseMs)
   const [leader] = clocks.leaders()
-  // Push the ceiling ahead of real time. Otherwise the ceiling alone would stop a leader whose lease has expired.
+  // Make the leader reserve timestamps far ahead. Otherwise it would run out of them when its lease expires, which
+  // would hide a broken lease check.
   clocks.ask(leader!, 5, timestampAt(clocks.nowMs + 10 * leaseMs))
   clocks.run(100)
   const others = [...clocks.members.keys()].filter((i) => i !== leader)
@@ -161,7 +162,7 @@ test('a clock that misses the answer to its takeover write still starts above al
   clocks.members[leader]!.isPaused = true
   const [next, third] = others as [number, number]
   clocks.members[third]!.isPaused = true
-  // The record is changed, and the answer lost.
+  // Run until the store has executed the standby's takeover write, and withhold the answer to that write.
   while (clocks.view.record?.place.port !== next + 1) {
     clocks.nowMs += 10
     clocks.tick(next)

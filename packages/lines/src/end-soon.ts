@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 
-/** The hard limit for a peer that has not read all output, as a multiple of `limitMs`. */
+/** A peer that is still reading is disconnected anyway after this many times `limitMs`. */
 const maxPeriods = 15
 
 /**
@@ -9,8 +9,8 @@ const maxPeriods = 15
  */
 export function endSoon(socket: Socket, limitMs: number): void {
   socket.end()
-  // Inactivity proves nothing while output is unsent: the kernel accepts more only after much of its buffer has
-  // drained, which can take longer than one period on a slow link or with a starved reader.
+  // Ignore the inactivity timeout while output is unsent. A slow reader can look inactive for longer than `limitMs`,
+  // because the kernel accepts more output only after much of its buffer has drained.
   socket.setTimeout(limitMs)
   socket.on('timeout', () => {
     if (socket.writableLength === 0) socket.destroy()

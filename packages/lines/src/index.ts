@@ -3,7 +3,8 @@
  * also exports `ClientTls`.
  */
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in an `/internal` entry point.
+// These exports are meant for JWP's own packages, and stay public only because they have been released. Add new
+// internal exports to an `/internal` entry point.
 export { failLater, type DialAttempt, type DialFailure } from './dial-attempt.js'
 export {
   failureInfo,

@@ -59,8 +59,8 @@ export interface LineConnectionOptions {
 }
 
 /**
- * Reading stops when unsent output exceeds this many high-water marks. Broadcasts stop at one mark, so only answers to
- * the peer's own requests can reach it.
+ * The connection stops reading when its unsent output exceeds this multiple of `highWaterBytes`. Deliveries already
+ * pause at `highWaterBytes`, so this only stops a peer that sends requests without reading the answers.
  */
 const maxUnsentMarks = 8
 
@@ -76,11 +76,11 @@ export class LineConnection implements TurnReader {
    * the turn in which you get the connection: lines that arrive while it is unset are lost.
    */
   onValue: ((value: unknown, bytes: number, line?: Buffer) => void) | undefined
-  /** For servers, replaces `onValue` and leaves each activity as unparsed bytes. */
+  /** Servers set this instead of `onValue`. It gets each parsed command, with any message body left as raw bytes. */
   onClientLine: ((line: ClientLine) => void) | undefined
   /**
-   * A fast path beside `onClientLine`, which gets consecutive ordinary publish lines as one batch. If unset, they are
-   * passed one by one.
+   * An optional fast path that gets consecutive ordinary publish commands as one batch. If it is unset, they go to
+   * `onClientLine` one by one.
    */
   onActivityLines: ((lines: ActivityLines) => void) | undefined
   /**
@@ -203,7 +203,10 @@ export class LineConnection implements TurnReader {
     return this.#socket.writableLength
   }
 
-  /** False while the socket is paused, when `readBytes` may grow without `onRead`. */
+  /**
+   * False while the socket is paused. Node may still buffer input then, so `readBytes` can grow without a call to
+   * `onRead`.
+   */
   get isReading(): boolean {
     return !this.#socket.isPaused()
   }

@@ -1,6 +1,6 @@
 /**
- * Bytes to lines. A line ends with `\n`, `\r\n` or a lone `\r`; blank lines are nothing; what stands before the end
- * of the connection is a line, too. A line over the limit is refused before it is buffered whole.
+ * Splits bytes into lines. A line ends with LF, CRLF, a lone CR or the end of the connection. Empty lines are skipped.
+ * A line over the limit is refused before all of it is buffered.
  */
 import { maxPlaceBytes } from '@jwp/protocol'
 
@@ -18,7 +18,10 @@ export interface Splitter {
 
 const lineFeed = 0x0a
 const carriageReturn = 0x0d
-/** How much of an over-long line's tail is kept. An activity's log position is at the end of its line. */
+/**
+ * How many bytes to keep from the end of an over-long line: enough to read a delivered message's log position, which
+ * comes last.
+ */
 const endBytes = maxPlaceBytes
 /** Prefixed to the tail of an over-long line, so that it is never valid JSON. */
 const truncationMark = Buffer.of(0)
@@ -54,12 +57,12 @@ export class LineSplitter implements Splitter {
   push(chunk: Buffer): Buffer[] {
     const lines: Buffer[] = []
     let start = 0
-    // `\r` is rare: one search tells whether this chunk needs the careful way at all.
+    // Track the next CR and the next LF separately. Most chunks have no CR, and so are searched for it only once.
     let nextReturn = chunk.indexOf(carriageReturn)
     let nextFeed = chunk.indexOf(lineFeed)
     while ((nextFeed !== -1 || nextReturn !== -1) && this.#error === undefined) {
       const end = nextReturn === -1 || (nextFeed !== -1 && nextFeed < nextReturn) ? nextFeed : nextReturn
-      // `\r\n` ends one line and then a blank one, which is nothing.
+      // Skip empty lines, including the one between the CR and the LF of a CRLF.
       if (end > start || this.#pieces.length > 0) this.#complete(chunk.subarray(start, end), lines)
       start = end + 1
       if (end === nextReturn) nextReturn = chunk.indexOf(carriageReturn, start)

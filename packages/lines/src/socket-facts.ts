@@ -16,7 +16,10 @@ export const hasOrigin = (socket: object): boolean => origins.has(socket)
 /** What a client's TLS certificate proves. */
 export type PeerCertificate =
   | { readonly name: string; readonly expiresUnixMs: number }
-  /** `isForLogin` is false for a server's certificate, and where no client certificates are accepted. */
+  /**
+   * A certificate that identifies no user, for the reason in `flaw`. `isForLogin` is false if it does not count as a
+   * login attempt: it is a server's certificate, or client certificates are disabled.
+   */
   | { readonly flaw: string; readonly isForLogin: boolean; readonly claimedName?: string | undefined }
 
 const certificates = new WeakMap<object, PeerCertificate>()

@@ -107,7 +107,7 @@ const unknownCaCodes = [
   'CERT_SIGNATURE_FAILURE',
 ]
 
-/** `handshake`: the peer may not speak TLS at all. */
+/** Why a TLS connection failed. `handshake` is a protocol error, as when the peer does not use TLS at all. */
 export type TlsFailure = 'handshake' | 'unknown-ca'
 
 /** @param code of a Node error */

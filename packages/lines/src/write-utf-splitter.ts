@@ -52,7 +52,9 @@ export class WriteUtfSplitter implements Splitter {
     return []
   }
 
-  /** Bytes from the start of the incomplete message to its end, as far as its first piece tells. */
+  /**
+   * The incomplete message's total size, or just the size of the length prefix if the first chunk lacks part of that.
+   */
   #needed(): number {
     const first = this.#pieces[0]!
     return first.length < lengthBytes ? lengthBytes : lengthBytes + first.readUInt16BE(0)

@@ -1,4 +1,4 @@
-/** However much unauthenticated peers send, a turn of the event loop ends, and each connection is served. */
+/** A flood from unauthenticated peers neither blocks the event loop nor starves other connections. */
 import { performance } from 'node:perf_hooks'
 import { TurnShare, type TurnReader } from '@jwp/lines'
 import test from 'ava'

@@ -48,7 +48,10 @@ test('the lab sheet checker detects a false claim and an unrecognised one', (t) 
   )
 })
 
-/** Yields the state at each moment. A disabled rule exists only in the browser bundles, so that case runs them. */
+/**
+ * Yields the simulation's state at each moment. A scenario that disables a safety rule runs in the built browser
+ * bundle, because only that has the rule patched out.
+ */
 async function* watch(
   { scene, without }: Scenario,
   moments: readonly Moment[],

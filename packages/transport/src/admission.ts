@@ -23,8 +23,8 @@ export interface AdmissionLimits {
   /** The most client connections in total, or undefined for no limit. Server links and HTTP do not count. */
   readonly clients: number | undefined
   /**
-   * The limit on all connections except authenticated links, if any. One address may hold at most four times the number
-   * of free slots.
+   * The limit on all connections except authenticated links, if any. So that one address cannot take every slot, it is
+   * refused once it holds four times as many as remain free.
    */
   readonly unauthenticated?: UnauthenticatedLimit | undefined
   /** Addresses that are exempt from per-address limits, because many users share each. */
@@ -51,7 +51,10 @@ export type Verdict =
       readonly info: string
       /** Describes the exhausted limit, for the log. */
       readonly pool: string
-      /** The connection may still be admitted from the reserve if it turns out to be a link or HTTP. */
+      /**
+       * Set if the connection may still use a reserved file descriptor, provided that it is a server link or an HTTP
+       * request.
+       */
       readonly mayBeLink?: true
     }
 
@@ -146,7 +149,10 @@ export class Admission {
     this.#evictIdle(nowMs)
   }
 
-  /** One of the connections is a client. Call `clientLeft` when it closes, if it was admitted. */
+  /**
+   * Checks the client limit once a connection turns out to be a client. If it is admitted, call `clientLeft` when it
+   * closes.
+   */
   clientCame(): Verdict {
     const { clients = Infinity } = this.#limits
     if (this.#clients >= clients)
@@ -199,8 +205,8 @@ export class Admission {
   }
 
   /**
-   * Evicts addresses, oldest first, and stops at one that is still refilling. That delays the others by at most one
-   * refill time.
+   * Forgets addresses without connections, oldest first. Within `maxIdle`, it stops at the first whose token bucket is
+   * not full, which keeps later addresses for at most one extra refill period.
    */
   #evictIdle(nowMs: number): void {
     for (const [group, state] of this.#idle) {

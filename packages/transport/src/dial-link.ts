@@ -91,7 +91,8 @@ class LinkAttempt {
     if (!this.#settle()) return
     socket.off('readable', this.#noticeEnd)
     this.#link = new NetLink(socket, this.#limits)
-    // This side chose the peer, and the first answer may bring a long log in the same frame.
+    // Allow large frames immediately. This process chose the peer, whose first frame may already contain many log
+    // entries.
     this.#link.trust()
     this.#outcome.onOpen(this.#link, performance.now() - this.#handshakeStartMs)
   }

@@ -12,7 +12,10 @@ interface FileAddon {
 const name = 'fs-native-extensions'
 const host = `${process.platform}-${process.arch}`
 
-/** The platform or the installation is at fault, so another path would not help. */
+/**
+ * Thrown if the native file-lock addon does not load. The cause is the platform or the installation, not the file to
+ * lock.
+ */
 export class FileAddonUnavailable extends Error {
   constructor(cause: Error) {
     super(
@@ -35,9 +38,10 @@ export function loadFileAddon(): FileAddon {
 }
 
 /**
- * On Alpine, the package looks for a musl binary that it does not ship. Its one Linux binary needs only functions that
- * musl also has, as `test/platforms` verifies, so that binary replaces the module that does the search. Processes on
- * musl and on glibc therefore take the same lock, and exclude each other on a shared volume.
+ * Makes `fs-native-extensions` use its glibc binary on every Linux, by putting it in the module cache in place of the
+ * package's loader. On Alpine, that loader looks for a musl binary that is not shipped. The glibc binary works on musl
+ * too, as `test/platforms` verifies. So processes on both take the same lock, and exclude each other on a shared
+ * volume.
  */
 function selectLinuxBinary(require: NodeJS.Require): void {
   const binary = require.resolve(`${name}/prebuilds/${host}/${name}.node`)

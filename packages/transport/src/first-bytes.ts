@@ -1,7 +1,7 @@
 /**
- * Detects a new connection's protocol from its first bytes. net-ipc starts with `IPC`, and HTTP with a method and a
- * space. A control byte is the high byte of a `writeUTF` length, unless it starts MQTT's CONNECT. Anything else is JSON
- * lines.
+ * Detects a new connection's protocol from its first bytes. net-ipc (server links) starts with `IPC`, and HTTP with a
+ * method and a space. A control character starts either an MQTT CONNECT or the two-byte length prefix of Java's
+ * `writeUTF`. Anything else is JSON lines.
  */
 export type Dialect = 'net-ipc' | 'http' | 'lines' | 'write-utf' | 'mqtt'
 
@@ -19,7 +19,8 @@ export function dialectOf(first: Uint8Array): Dialect | undefined {
   const head = first[0]
   if (head === undefined) return undefined
   if (head === 0x10) {
-    // In CONNECT a zero follows the variable length. Modified UTF-8 never contains one.
+    // 0x10 starts an MQTT CONNECT or a `writeUTF` length prefix. In CONNECT, a zero byte follows the Remaining Length
+    // field, whereas `writeUTF` text never contains a zero byte.
     const lengthEnd = first.subarray(1, 5).findIndex((byte) => byte < 0x80)
     const next = lengthEnd === -1 ? first[4] : first[lengthEnd + 2]
     return next === undefined ? undefined : next === 0 || lengthEnd === -1 ? 'mqtt' : 'write-utf'
@@ -53,8 +54,8 @@ export function isWholeTlsRecord(first: Uint8Array): boolean {
 }
 
 /**
- * Distinguishes TLS from `writeUTF` on a plain port: in TLS the third byte is a version, which no client message starts
- * with. Only for connections whose dialect is already known.
+ * Distinguishes a TLS handshake from a `writeUTF` message with the same first two bytes. The third byte of TLS is a
+ * minor version (0 to 4), which cannot start JSON text. Call this only after `dialectOf` has returned a result.
  */
 export function isTlsForSure(first: Uint8Array): boolean {
   return isTls(first) === true && first.length > 2 && first[2]! <= 0x04

@@ -59,7 +59,7 @@ export class FrameSplitter {
       else if (byte < 0x80) this.#tag = Buffer.from(bytes.subarray(at))
       else if (length > this.maxFrameBytes) this.#error = `a frame longer than ${this.maxFrameBytes} bytes`
       else if (from + length <= bytes.length) {
-        // A view into a Buffer would be a Buffer, which is slower to make.
+        // A plain Uint8Array view is faster to create than the Buffer that `subarray` would return.
         frames.push(new Uint8Array(bytes.buffer, bytes.byteOffset + from, length))
         at = from + length
         continue

@@ -44,7 +44,10 @@ async function areFree(first: number, wanted: number): Promise<boolean> {
   return true
 }
 
-/** It reserves first, since get-port's probe listens for a moment, which would make the port's owner fail. */
+/**
+ * Reserves a port, then checks that it is free. The check listens on the port briefly, so doing it first could break
+ * another process that has reserved the port and is about to listen.
+ */
 async function take(port: number, host?: string): Promise<boolean> {
   return (await reserve(port)) && (await getPort(host === undefined ? { port } : { port, host })) === port
 }
@@ -57,7 +60,8 @@ function reserve(port: number): Promise<boolean> {
     lock.on('error', ({ code }: NodeJS.ErrnoException) => {
       clearTimeout(release)
       lock.close()
-      // Where UDP is not allowed, nothing can be reserved.
+      // Only EADDRINUSE means that the port is reserved. After any other error, as where UDP is forbidden, use it
+      // without a reservation.
       resolve(code !== 'EADDRINUSE')
     })
     lock.bind({ port, address: '127.0.0.1', exclusive: true }, () => {

@@ -3,7 +3,10 @@
  * It is pure: the time is passed in.
  */
 const logEveryMs = 60_000
-/** The most limits to track, since there is one per address. The least recently logged is evicted first. */
+/**
+ * Bounds the map of exhausted limits, in which every address can have its own entry. The least recently logged is
+ * evicted first.
+ */
 const maxPools = 1_024
 
 export class FullPools {

@@ -105,7 +105,7 @@ export class HttpGate extends Duplex implements TurnReader {
     return this.#socket.localAddress
   }
 
-  /** Node's HTTP server sets how long it waits for the next request. */
+  /** Mirrors `Socket.setTimeout`, which Node's HTTP server calls to limit the wait for the next request. */
   setTimeout(timeoutMs: number, onTimeout?: () => void): this {
     this.#socket.setTimeout(timeoutMs)
     if (onTimeout !== undefined) this.once('timeout', onTimeout)
@@ -226,7 +226,10 @@ export function failRequest(response: ServerResponse, error: unknown): void {
   response.end("internal error: the server's log has the details\n")
 }
 
-/** Finds the blank line that ends a request's headers. Blank lines in a body only split it into more pieces. */
+/**
+ * Finds the blank line that ends a request's headers. It also matches blank lines in a body, which is harmless: the
+ * body is just passed on in more pieces.
+ */
 class BlankLines {
   /** The length of the current line in earlier chunks. A lone carriage return counts as empty. */
   #lineBytes = 0

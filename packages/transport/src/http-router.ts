@@ -28,7 +28,10 @@ export interface HttpRoute {
   readonly onFailure?: string
 }
 
-/** Answers GET and HEAD. A wrong path or method, or a refusal, costs other connections nothing. */
+/**
+ * Answers GET and HEAD requests. A request with a wrong path or method, or without access, is refused before the
+ * route's handler runs.
+ */
 export class HttpRouter {
   readonly #routes: ReadonlyMap<string, { route: HttpRoute; shared: SharedAnswer<Promise<HttpAnswer>> }>
   readonly #hint: string

@@ -3,7 +3,8 @@
  * nothing from this package: they use `@jwp/client` or `@jwp/server`.
  */
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/transport/internal`.
+// These exports are meant for JWP's own packages, and stay public only because they have been released. Add new
+// internal exports to `@jwp/transport/internal`.
 export { addressGroup } from './address-group.js'
 export { AddressRanges } from './address-ranges.js'
 export * from './admission.js'

@@ -51,8 +51,8 @@ export class LogSink extends Writable {
   }
 
   #forward(text: string | Buffer, lines: number): void {
-    // Escape control characters: logs quote unauthenticated peers and are read on terminals. JSON lines keep their
-    // value.
+    // Escape control characters, because logs quote unauthenticated peers and are read on terminals. An escaped JSON
+    // line still parses to the same value.
     this.#target.write(visibleLines(text.toString()), (error) => {
       if (error) this.#lost += lines
     })

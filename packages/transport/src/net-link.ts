@@ -20,7 +20,8 @@ export const defaultLinkLimits: Required<LinkLimits> = {
 }
 
 /**
- * Callers may override the current or the deprecated option in a copy of the defaults, so use whichever was changed.
+ * `strangerFrameBytes` is the deprecated name of `unauthenticatedFrameBytes`. A copy of the defaults contains both, so
+ * use whichever differs from its default.
  */
 function unauthenticatedFrameBytesOf(limits: {
   unauthenticatedFrameBytes?: number

@@ -1,6 +1,7 @@
 /**
- * Decides what a TLS peer's certificate makes it: a member of the cluster, a user, or neither. OpenSSL validates the
- * chain against both sets of CAs together, and does not say where it ended, so the signatures are followed here.
+ * Classifies a TLS peer by its certificate: a member of the cluster, a user, or neither. OpenSSL validates the chain
+ * against the cluster's CAs and the client CAs together, but does not report which one matched. So this module follows
+ * the signatures itself.
  */
 import { X509Certificate } from 'node:crypto'
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
@@ -67,7 +68,10 @@ function commonNameOf({ subject }: Partial<DetailedPeerCertificate>): string | u
   return typeof name === 'string' && name !== '' ? name : undefined
 }
 
-/** The first expiry from the leaf up to the root. Of a CA that was renewed with its key, the newest certificate counts. */
+/**
+ * The earliest expiry in the chain from the leaf certificate to its root CA. If a CA has several certificates for one
+ * key, the one that expires last is used.
+ */
 function expiryOf(chain: readonly X509Certificate[], authorities: readonly X509Certificate[]): number {
   const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo)
   const issuers = [...chain.slice(1), ...authorities].sort((a, b) => endOf(b) - endOf(a))
@@ -79,7 +83,10 @@ function expiryOf(chain: readonly X509Certificate[], authorities: readonly X509C
   }
 }
 
-/** The leaf, and those of its issuers that are CAs and have really signed. Node links them by name alone. */
+/**
+ * The peer's certificate chain, up to the first issuer that is not a CA or whose signature does not verify. The check
+ * is needed because Node builds the chain from issuer names alone.
+ */
 function chainOf(leaf: DetailedPeerCertificate): X509Certificate[] {
   const chain = [new X509Certificate(leaf.raw)]
   for (let at = leaf; chain.length < maxChainLength; at = at.issuerCertificate) {

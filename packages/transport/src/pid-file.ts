@@ -1,6 +1,7 @@
 /**
- * The first release takes no kernel lock. It writes `pid start-ticks@boot-id` into the lock file, and owns the path for
- * as long as that process lives. Where the system has no `/proc`, the second field is empty.
+ * Recognises locks held by JWP's first release, which takes no kernel lock. That release writes `pid
+ * start-ticks@boot-id` into the lock file, and holds the lock for as long as that process lives. Without `/proc`, the
+ * second field is empty.
  */
 import { readFileSync } from 'node:fs'
 
@@ -14,7 +15,7 @@ export function liveOwnerOf(lockFile: number): number | undefined {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return undefined
   }
-  // Process ids are reused.
+  // Compare the start time too, because another process may have been given the same id.
   const actual = birthOf(pid)
   return birth === '' || actual === undefined || actual === birth ? pid : undefined
 }

@@ -17,9 +17,9 @@ export interface PortAdmissionNeeds {
 }
 
 /**
- * The lobby holds over-limit connections while they are told why, or may still prove to be links. It is capped at this
- * size, and at an eighth of the reserved descriptors. When it is full, a possible link evicts the oldest, and any other
- * connection is closed silently.
+ * The most over-limit connections to keep open, in a set called the lobby. They wait there to be sent a refusal, or to
+ * authenticate as server links. The lobby is also capped at an eighth of the reserved file descriptors. When it is
+ * full, a possible link evicts the oldest entry, and any other connection is closed silently.
  */
 const maxLobbySize = 64
 
@@ -36,14 +36,13 @@ export class PortAdmission {
   readonly #needs: PortAdmissionNeeds
   readonly #admission: Admission | undefined
   /**
-   * Connections that were refused and are about to learn why, or links that are not authenticated yet. The oldest is
-   * first.
+   * Over-limit connections that are kept open to be sent a refusal, or because they may be server links. Oldest first.
    */
   readonly #lobby = new Set<Socket>()
   readonly #lobbyCapacity: number
   /**
-   * Why each over-limit connection may not become a client, keyed by `nameOf`. Links and health checks are still
-   * allowed.
+   * Over-limit connections that are admitted only as server links or health checks, keyed by `nameOf`. The value is the
+   * refusal to send if one turns out to be a client.
    */
   readonly #noClients = new Map<string, string>()
   /** Authenticated links, by `nameOf`. */
@@ -94,8 +93,9 @@ export class PortAdmission {
   }
 
   /**
-   * Admits an over-limit connection in case it is a link or HTTP, since health checks matter most under overload. Both
-   * send data immediately, so the oldest is evicted if the lobby is full.
+   * Provisionally admits an over-limit connection, because server links and HTTP health checks must work under
+   * overload. If too many are waiting, the oldest is closed: a real link or health check would have sent its data
+   * immediately.
    */
   #mayBeLink(socket: Socket, info: string): void {
     const [oldest] = this.#lobby
@@ -129,8 +129,8 @@ export class PortAdmission {
   }
 
   /**
-   * Refuses a connection. It gets a reason only on a plain port, if it sends data promptly and the lobby is not full,
-   * since answering must not cost more than the limit saves.
+   * Refuses a connection. The reason is sent only if that is cheap: the port has no TLS, few other over-limit
+   * connections are open, and the peer sends its first bytes promptly. Otherwise the socket is just closed.
    */
   #refuse(socket: Socket, info: string): void {
     if (this.#needs.hasTls || this.#lobby.size >= this.#lobbyCapacity) {
@@ -144,7 +144,7 @@ export class PortAdmission {
       clearTimeout(timer)
     })
     this.#needs.awaitDialect(socket, (dialect) => {
-      // A server would treat an explicit refusal as permanent.
+      // Close a server link without a reason, because the dialling server would treat an explicit refusal as permanent.
       if (dialect === 'net-ipc') socket.destroy()
       else this.#needs.refuse(socket, dialect, busy(info))
     })
@@ -160,7 +160,10 @@ export class PortAdmission {
     return busy(verdict.info)
   }
 
-  /** An authenticated link is not counted as unauthenticated, and is not pushed out by others. */
+  /**
+   * Records that a link has authenticated. It stops counting towards the unauthenticated limit, and new connections can
+   * no longer evict it.
+   */
   linkAuthenticated(name: string): void {
     this.#noClients.delete(name)
     for (const socket of this.#lobby) if (nameOf(socket) === name) this.#lobby.delete(socket)

@@ -47,7 +47,8 @@ export class LockedByProcess extends Error {
  * @throws LockedByProcess while another process holds it, or this one does already
  */
 export function lockForProcess(path: string): () => void {
-  // First, so that a failure leaves no lock file: a clock would conclude from it that its own file is lost.
+  // Load the addon before creating the lock file, so that a failure leaves none behind. A clock that finds a lock file
+  // without its state file would report that state as lost.
   loadFileAddon()
   const lockPath = `${path}.lock`
   for (let attempt = 0; attempt < attempts; attempt++) {

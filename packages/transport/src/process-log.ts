@@ -36,7 +36,7 @@ export class ProcessLog {
       level: settings.quiet === true ? 'warn' : 'info',
       silent: settings.silent === true,
       format: format.combine(format.timestamp(), settings.json === true ? format.json() : line),
-      // The sink would escape the carriage return that winston adds on Windows.
+      // Set `eol`, because winston ends lines with CRLF on Windows, and `LogSink` would escape the CR.
       transports: [
         new transports.Stream({ stream: new LogSink(settings.stream ?? process.stderr), eol: '\n' }),
       ],

@@ -117,7 +117,7 @@ export class ProtocolDetection {
         if (isProxyHeader(first)) return 'proxied'
         const dialect = dialectOf(first)
         if (dialect !== 'write-utf' || isTls(first) === false) return dialect
-        // A `writeUTF` message with this length prefix would be long, so it is safe to wait for a third byte.
+        // These bytes start either TLS or a long `writeUTF` message. Both send a third byte, which tells them apart.
         return isTlsForSure(first) ? 'tls' : first.length < 3 ? undefined : dialect
       },
       (detected) => {

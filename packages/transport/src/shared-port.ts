@@ -80,9 +80,12 @@ export interface SharedPortOptions {
   readonly port: number
   /** An additional port that serves the same protocols. */
   readonly secondPort?: number | undefined
-  /** With `tls`: whichever of the two ports also accepts unencrypted MQTT over TCP. */
+  /** Set this to `port` or `secondPort` to accept unencrypted MQTT over TCP there, although `tls` is set. */
   readonly plainMqttPort?: number | undefined
-  /** A forwarded port that leads here. Requests that name any other port than these two have passed a proxy. */
+  /**
+   * An external port that is forwarded to this one. A WebSocket request that names neither it nor the listening port is
+   * assumed to have come through a proxy.
+   */
   readonly advertisedPort?: number | undefined
   /**
    * A new connection that sends nothing for this long is closed. A higher value lets idle peers hold sockets longer.
@@ -100,7 +103,10 @@ export interface SharedPortOptions {
   readonly proxies?: Pick<AddressRanges, 'has'> | undefined
   /** Accept only TLS, and require links to present a certificate from this CA. Undefined for plain TCP only. */
   readonly tls?: TlsIdentity | undefined
-  /** With `tls`: the CAs of client certificates, which name users and never admit a link. */
+  /**
+   * With `tls`: the CAs of client certificates. Such a certificate identifies a user, and is never accepted for a
+   * server link.
+   */
   readonly clientCa?: readonly X509Certificate[] | undefined
   /** Limits on TLS handshakes (default: `defaultHandshakeLimits`). */
   readonly handshakes?: HandshakeLimits | undefined
@@ -273,7 +279,7 @@ export class SharedPort {
   /** The entry point for every accepted socket. */
   #accept(socket: Socket): void {
     this.#sockets.add(socket)
-    // A socket closes once, and `once` would take 200 bytes more for each.
+    // Use `on` rather than `once`, which costs 200 more bytes per socket. 'close' is emitted only once anyway.
     socket.on('close', () => {
       this.#sockets.delete(socket)
     })
@@ -358,7 +364,7 @@ export class SharedPort {
       ...options,
       turns: this.#turns,
       onError: this.#reportError,
-      // MQTT has no half-open state, and a will must not wait.
+      // Close an MQTT connection as soon as the client half-closes it, so that its will message is not delayed.
       ...(options.dialect === 'mqtt' && { halfOpenMs: 0 }),
       ...(maxLineBytes === undefined ? {} : { maxLineBytes }),
     })

@@ -10,7 +10,7 @@ import { addressGroup } from './address-group.js'
 import { PeerTrust } from './peer-trust.js'
 
 export interface HandshakeLimits {
-  /** From our first answer to the end of the handshake, in milliseconds. */
+  /** The handshake timeout in milliseconds, counted from this server's first response. */
   readonly limitMs: number
   /**
    * The most concurrent handshakes, in total and per address. Each costs memory and a millisecond or two of CPU.
@@ -115,8 +115,9 @@ export class TlsHandshakes {
   }
 
   /**
-   * Queues a socket whose buffer holds a complete first TLS record, so a peer that sends less never gets a slot.
-   * @param isTrusted the address is exempt from the per-address limit, so the socket forms its own group
+   * Queues a socket for its handshake. Call this only once its first TLS record has fully arrived, so that a peer that
+   * sends less never occupies a slot.
+   * @param isTrusted whether the socket's address is exempt from the per-address limit
    */
   take(socket: Socket, isTrusted: boolean): void {
     if (socket.destroyed) return
@@ -165,7 +166,8 @@ export class TlsHandshakes {
   #beginOne(): boolean {
     for (const [group, waiting] of this.#waiting) {
       if (!this.#findSlot(group)) continue
-      // Alternate between the oldest and the newest socket, so that a flood of stalling peers cannot delay later ones.
+      // Alternate between the oldest and the newest socket, so that a new client need not wait behind a long queue of
+      // stalling peers.
       this.#newestIsNext = !this.#newestIsNext
       const socket = [...waiting].at(this.#newestIsNext ? -1 : 0)
       this.#waiting.delete(group)

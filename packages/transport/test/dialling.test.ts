@@ -127,7 +127,7 @@ for (const [what, meet, info] of [
     /closed the connection/,
   ],
 ] as const) {
-  test(`a listener that ${what} is unreachable, not dead`, async (t) => {
+  test(`dialling a listener that ${what} fails as unreachable, not as refused`, async (t) => {
     const port = await peer(t, meet)
     const { why, info: told } = await outcomeOf({ host: localhost, port })
     t.is(why, 'unreachable')

@@ -110,7 +110,7 @@ for (const [what, bytes, info] of badFrames) {
   })
 }
 
-test('a frame in single bytes arrives whole; a good frame before a bad one is handled', async (t) => {
+test('a frame sent byte by byte is reassembled, and an invalid frame after a valid one closes the link', async (t) => {
   const { port, closed } = await victim(t)
   const peer = new RawClient(t, port.port)
   await peer.write(...[...handshake, ...message('hello')].map((byte) => Buffer.from([byte])))

@@ -75,7 +75,7 @@ async function serveOver(
   return { connection, socket, client, values, garbled, told, isGone: () => gone }
 }
 
-/** Bytes in buffers that are still in use: garbage that waits for its collector does not count. */
+/** The memory used by buffers, measured after a garbage collection. */
 function keptBytes(): number {
   collectGarbage()
   return process.memoryUsage().arrayBuffers
@@ -264,7 +264,7 @@ for (const kind of ['plain', 'tls'] as const) {
     connection.resume()
     t.deepEqual([values, told], [[1, 2], []])
     connection.resume()
-    // The unterminated last line is read when its end is seen.
+    // The last line has no newline, so it is delivered only when the end of the stream is read.
     await until(() => values.length === 3)
     t.deepEqual(told, [])
     connection.resume()
@@ -339,7 +339,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.deepEqual(told, ['over in order'])
   })
 
-  test(`${kind}: a dialled connection is told at once when the server ends`, async (t) => {
+  test(`${kind}: an outgoing connection reports the close as soon as the server ends its side`, async (t) => {
     const server = serverOf(kind, (socket) => {
       socket.end('{"command":"BYE"}\n')
     })

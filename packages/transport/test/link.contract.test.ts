@@ -155,7 +155,7 @@ for (const [kind, pair] of [
     t.is(atFar.closed.length, 1)
   })
 
-  test(`${kind}: an end whose peer does not read is blocked, and drained when it does; nothing is lost`, async (t) => {
+  test(`${kind}: a link reports blocked while its peer does not read, then drained once it does, and loses nothing`, async (t) => {
     const { near, far, stop, goOn } = await pair(t)
     const [atNear, atFar] = [recorder(near), recorder(far)]
     stop()

@@ -77,6 +77,6 @@ test('if loading the metrics library fails for lack of file descriptors, a later
   const module = new URL('../../dist/prom-client.js', import.meta.url).href
   const node = [process.execPath, '--input-type=module', '--eval', program, module]
   const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$@"', ...node])
-  // Node 26 reports a package.json that it cannot open as invalid.
+  // Node 26 throws ERR_INVALID_PACKAGE_CONFIG instead of EMFILE if it cannot open a package.json.
   t.regex(stdout, /^(EMFILE|ERR_INVALID_PACKAGE_CONFIG) function$/)
 })

@@ -188,7 +188,7 @@ test('data in transit when a partition starts arrives after it heals', async (t)
   await eventually('the line is whole', () => target.heard === 'a')
   socket.write('b')
   relay.setFlow(() => ({ ...far, toTarget: false }))
-  // The reply has the same latency, so `b` would have arrived by then if it were not blocked.
+  // Use a reply as a timer. It has the same latency as `b`, which would arrive first if it were not blocked.
   target.sockets[0]!.write('back')
   await eventually('the other way passes', () => heard() === 'back')
   t.is(target.heard, 'a')

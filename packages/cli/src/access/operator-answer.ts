@@ -95,7 +95,7 @@ function refusal(
           exitCode: exitCodes.refused,
         })
       : new RequestRejected(code, answer, advice)
-  // Released servers send no error code, so this matches the text, which all versions share.
+  // Recognise this refusal by its text, which is the same in all versions. Older servers send no error code.
   if (text.includes('speaks TLS only'))
     return CliFailure.refused('this server requires TLS', 'pass --tls-cert, --tls-key and --tls-ca')
   return CliFailure.unreachable(

@@ -1,6 +1,6 @@
 /**
- * ActivityStreamer's flags have a single dash: `-lp 3781 -rp 3782 -ms bbb`. Option parsers read `-lp` as `-l -p`, so
- * the command line is rewritten before oclif sees it.
+ * For compatibility with ActivityStreamer, the protocol that JWP extends, some flags have a single dash: `-lp 3781`.
+ * Option parsers read `-lp` as `-l -p`, so the command line is rewritten before oclif sees it.
  *
  * A flag is also joined with its value (`-lp 3781` becomes `--lp=3781`), so that a value that starts with a dash (`-s
  * -odd-secret`) is not mistaken for a flag.

@@ -119,7 +119,10 @@ interface Played {
   /** Periods of faults and recovery, and periods in which a process was starved of CPU. */
   readonly troubles: readonly Span[]
   readonly faultsMs: number
-  /** Accounts for CPU starvation since the last round. Call it before checking deliveries. */
+  /**
+   * Records any CPU starvation since the last round, which may exempt messages from the total-order check. Call it
+   * before checking deliveries.
+   */
   readonly judgeQuiet: () => void
 }
 

@@ -39,7 +39,10 @@ export interface Schedule {
   readonly rounds: readonly Round[]
 }
 
-/** Longest pause or partition that is never detected: over one heartbeat (0.25 s) below the heartbeat timeout (1 s). */
+/**
+ * Longest pause or partition that servers never detect. Even with one heartbeat interval (0.25 s) added, it is shorter
+ * than the heartbeat timeout (1 s).
+ */
 export const unnoticedMs = 700
 
 const mostChildrenAtStart = 3
@@ -55,7 +58,7 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
   while (atMs < options.seconds * 1_000) {
     if (drills.length === 0)
       drills.push(...options.families.filter(isDrill).flatMap((family) => drawDrills(random, family)))
-    // Drills run in their order, and alternate with any random rounds.
+    // Scripted fault scenarios (drills) run in a fixed order. If random faults are enabled too, the two alternate.
     const drill = families.length === 0 || rounds.length % 2 === 1 ? drills.shift() : undefined
     const strikes = drill?.strikes ?? drawStrikes(random, names, families, options)
     rounds.push({ ...drill, atMs, strikes })
@@ -162,8 +165,8 @@ function drawCut(random: Random, names: readonly string[], target: Target): Faul
 }
 
 /**
- * Picks a fault duration: too short to detect, detected but near the total-order bound, or long enough to split the
- * tree.
+ * Picks a fault duration from three ranges: too short to detect, around the longest outage that preserves total order,
+ * or long enough to split the tree.
  */
 function drawLengthMs(random: Random): number {
   const draw = random.next()

@@ -1,4 +1,7 @@
-/** Drills are fixed rounds whose last fault outlasts a documented bound, within which commits must resume. */
+/**
+ * Drills are scripted fault scenarios that check the documented recovery times. A drill's last fault lasts longer than
+ * that time, so commits must resume while the fault is still active.
+ */
 import type { Random } from '@jwp/protocol'
 import { serverOptions } from '@jwp/server/options'
 import { durationOf, type DrillFamily, type Fault, type Round, type Strike } from './fault.js'
@@ -7,7 +10,7 @@ type DrillRound = Required<Omit<Round, 'atMs'>>
 
 const root = { role: 'root' } as const
 const heir = { role: 'heir' } as const
-/** See "Liveness" in docs/reference/guarantees.md. */
+/** Commits must resume this soon after one server fails ("Liveness" in docs/reference/guarantees.md). */
 const failoverMs = 3_000
 const hangMs = serverOptions.diskTimeoutMs.default + failoverMs
 /** Delay between the end of a drill's first fault and the start of its second. */
@@ -15,7 +18,7 @@ const calmMs = 1_000
 
 /** One round of each drill in the family. */
 export function drawDrills(random: Random, family: DrillFamily): DrillRound[] {
-  // Varies where in the servers' retries a fault ends.
+  // Adds up to a second at random, so that faults end at different points in the servers' retry cycles.
   const about = (ms: number): number => Math.round(ms + random.between(0, 1_000))
   const pause = (): Fault => ({ kind: 'pause', target: root, forMs: about(4_000) })
   const isolate = (ms: number): Fault => ({ kind: 'cut-off', target: root, way: 'both', forMs: about(ms) })

@@ -1,6 +1,9 @@
 /** The faults that `jwp chaos` injects, as plain data generated from a seed before the run. */
 
-/** A server selected by name, or by its role at the time of the fault: the root or its first heir. */
+/**
+ * A server selected by name, or by its role at the time of the fault. `heir` is the child that is first in line to
+ * replace the root.
+ */
 export type Target = { readonly server: string } | { readonly role: 'root' | 'heir' }
 
 /** The blocked direction, relative to the target: both, inbound (`deaf`) or outbound (`mute`). */
@@ -29,14 +32,14 @@ export type Fault =
       readonly way: Direction
       readonly forMs: number
     }
-  /** Blocks traffic between a server and the root's first heir, and optionally between that server and the clocks. */
+  /** Partitions a server from the child that is first in line to replace the root, and optionally from the clocks. */
   | {
       readonly kind: 'cut-heir'
       readonly target: Target
       readonly andClocks: boolean
       readonly forMs: number
     }
-  /** Each journal write takes `delayMs` longer. Without it, none completes. */
+  /** Slows each journal write by `delayMs`. If `delayMs` is undefined, writes hang until the fault ends. */
   | { readonly kind: 'disk'; readonly target: Target; readonly delayMs?: number; readonly forMs: number }
   /** Partitions the servers in `side` from the rest. Clients reach both sides. */
   | { readonly kind: 'cut-apart'; readonly side: readonly string[]; readonly forMs: number }
@@ -66,7 +69,7 @@ export type DrillFamily = (typeof drillFamilies)[number]
 
 export interface Drill {
   readonly name: string
-  /** During the round's last fault, commits may stop for this long. */
+  /** The longest time without a commit that is acceptable during the drill's last fault. */
   readonly limitMs: number
 }
 

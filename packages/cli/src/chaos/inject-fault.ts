@@ -38,7 +38,10 @@ export class RoundState {
     this.update(view)
   }
 
-  /** Resolves the roles, again before a drill's last fault. Of several roots, the one with the most children counts. */
+  /**
+   * Records which servers are the root, its successor and its in-sync children. A scripted scenario calls this again
+   * before its last fault. If there are several roots, the one with the most children is used.
+   */
   update(view: NetworkView): void {
     const roots = view.servers.filter(({ role }) => role === 'root')
     const [root] = roots.sort((a, b) => b.children.length - a.children.length)
@@ -57,7 +60,10 @@ export class RoundState {
     return target.role === 'root' ? this.#root : (this.#heir ?? this.#root)
   }
 
-  /** Whether this server is the last survivor of the root and its in-sync children, which the guarantees require. */
+  /**
+   * Whether stopping this server would leave neither the root nor any in-sync child running. The guarantees hold only
+   * if one of them survives.
+   */
   wouldEndCore(server: string): boolean {
     const left = [...this.#electors].filter((name) => name !== server && !this.#ended.has(name))
     return this.#electors.has(server) && left.length === 0

@@ -11,7 +11,10 @@ export interface LoopbackAddresses {
   readonly areOwn: boolean
   /** The address that the process with this index listens on and connects from. */
   process(at: number): string
-  /** The address of that process's relay. No connection originates there, so its port stays free while it is closed. */
+  /**
+   * The address of the relay in front of the process with this index. It is never a source address, so no outgoing
+   * connection can take the relay's port while the relay is closed.
+   */
   relay(at: number): string
 }
 

@@ -10,18 +10,18 @@ import { lengthOf, longestCovered, type Span } from './span.js'
 import type { InjectedFault } from './inject-fault.js'
 
 /**
- * Longest pause that preserves total order: the heartbeat timeout, minus one heartbeat interval, plus two election
- * polls, because a stopped process still accepts connections.
+ * Longest pause that preserves total order: the heartbeat timeout (1 s), minus one heartbeat interval (250 ms), plus
+ * twice `pollMs`. An election polls a paused server twice, because its port still accepts connections.
  */
 const longestPauseMs = 1_550
 /**
- * Longest partition that preserves total order. It allows only one poll, because a blocked connection attempt is not
- * retried in time.
+ * Longest partition that preserves total order. It is one `pollMs` shorter than for a pause, because an election does
+ * not retry a blocked connection attempt in time.
  */
 const longestCutMs = 1_150
 /**
- * Largest safe gap between restarts: the grace period (2 s), after which a restarted server becomes root alone, less a
- * margin.
+ * After all servers were down, they must restart within this time of each other to preserve total order. A restarted
+ * server waits 2 s for the others before it becomes root alone; the rest is a margin.
  */
 const longestReturnMs = 1_800
 

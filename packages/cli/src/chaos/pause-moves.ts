@@ -1,6 +1,6 @@
 /**
- * Counts needless topology changes in rounds whose only fault is a pause. A short pause must move no server, and a long
- * one must orphan none after it ends.
+ * Counts needless topology changes in rounds whose only fault is a paused server. A short pause must make no server
+ * change its parent. When a long pause ends, no other server may lose its parent.
  */
 import type { PauseFigures } from './chaos-report.js'
 import { unnoticedMs } from './draw-schedule.js'
@@ -8,8 +8,8 @@ import type { ServerEvents } from './server-events.js'
 import type { InjectedFault } from './inject-fault.js'
 
 /**
- * Margin over the heartbeat timeout, above one heartbeat (0.25 s), after which all neighbours have detected a pause.
- * Within the margin, detection is a race and is not checked.
+ * A pause that exceeds the heartbeat timeout by this much is certain to be detected by all neighbours. The margin is
+ * longer than one heartbeat interval (0.25 s). Pauses that end within it may go undetected, and are not checked.
  */
 const surelyNoticedAfterMs = 400
 const [heartbeatMs, shortestSilenceLimitMs] = [250, 1_000]

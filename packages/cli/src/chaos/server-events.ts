@@ -19,7 +19,8 @@ export class ServerEvents {
   /** Records the event in a log line, if it has one. `isPaused` is true if the server was deliberately paused. */
   read(server: string, line: string, isPaused: boolean): void {
     const { event, lateMs } = eventOf(line)
-    // In strict mode, a server that moves up to join the in-sync set has not lost its parent.
+    // In strict mode, a server also logs `orphaned` when it moves to the root on purpose, to become an in-sync child.
+    // Ignore that case.
     if (event === undefined || (event === 'orphaned' && line.includes('to fill its in-sync set'))) return
     if (moves.has(event)) this.#noted.push({ server, event, atMs: performance.now() })
     if (event === 'late-timers' && !isPaused) {

@@ -1,6 +1,7 @@
 /**
- * Continuously requests timestamps from every replicated clock, without passing the highest one seen. Checks that none
- * is issued twice, and that each exceeds all those received before it was requested.
+ * Continuously requests timestamps from every replicated clock. Checks that none is issued twice, and that each exceeds
+ * all those received before it was requested. Unlike a server, it does not send its highest timestamp as a lower bound,
+ * so the clocks must ensure this by themselves.
  */
 import { timestampAtUnixMs, type ClockMessage, type Endpoint } from '@jwp/protocol'
 import { dialLink, type Link } from '@jwp/transport'
@@ -8,8 +9,8 @@ import { dialLink, type Link } from '@jwp/transport'
 export interface TimestampCheckerOptions {
   readonly askEveryMs: number
   /**
-   * How far ahead of the wall clock the first request pushes the timestamps. At wall-clock values the ceiling alone
-   * stops a leader whose lease has expired, which would hide a broken lease check.
+   * How far ahead of the wall clock the first request pushes the timestamps. Otherwise a leader would run out of
+   * reserved timestamps just as its lease expires, which would hide a broken lease check.
    */
   readonly aheadMs: number
 }

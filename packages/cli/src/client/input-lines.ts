@@ -7,7 +7,7 @@ import { Transform, type Readable } from 'node:stream'
 export type InputLine = { readonly text: string } | { readonly whyNot: string; readonly latin1: string }
 
 export async function* inputLines(input: Readable, stop: AbortSignal): AsyncGenerator<InputLine> {
-  // As Latin-1, a line keeps its bytes, and ends only at CR or LF.
+  // Read as Latin-1, which preserves the bytes for the UTF-8 check below, and splits lines only at CR or LF.
   const lines = createInterface({ input: input.pipe(fromUtf16()).setEncoding('latin1'), crlfDelay: Infinity })
   stop.addEventListener('abort', () => {
     lines.close()

@@ -20,7 +20,7 @@ interface OpenDocument {
   problem: string | undefined
 }
 
-/** Indentation does not count against the size of a message, so a document may be larger. */
+/** The size limit for a multi-line JSON document. It exceeds the message limit, which does not count indentation. */
 const maxDocumentLength = 16 * maxLineBytes
 
 /** @param isTyped whether the input is a terminal, where plain text is accepted as well as JSON */
@@ -30,7 +30,10 @@ export async function* inputMessages(
 ): AsyncGenerator<InputMessage> {
   let number = 0
   let open: OpenDocument | undefined
-  /** After an invalid line, indented ones may be the rest of a document with unbalanced brackets. */
+  /**
+   * Set after an invalid line. Indented lines that follow may be parts of a broken JSON document, and so are not read
+   * as messages.
+   */
   let isAfterError = false
   for await (const line of lines) {
     number += 1

@@ -42,7 +42,7 @@ export function loginFromFlags(
     token: token === undefined ? undefined : () => givenSecret(loginOptions.token, flags) ?? token,
     device,
     tls: tls || paths.length > 0 ? readTls() : undefined,
-    // A pipe can be read only once.
+    // Reread the TLS files only if all are regular files, because a pipe can be read only once.
     rereadTls: paths.length > 0 && paths.every((path) => statSync(path).isFile()) ? readTls : undefined,
   }
 }

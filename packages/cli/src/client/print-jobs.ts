@@ -31,7 +31,7 @@ export async function printJobs(
       throw CliFailure.refused(error.message, 'log in (-u, -s) as a user with subscribe permission')
     if (error === connection.error) throw error
     if (error instanceof Refused) throw CliFailure.refused(error.message)
-    // A signal has closed the connection before it joined.
+    // NotConnected is not a failure: a signal closed the connection before the client had joined the group.
     if (!(error instanceof NotConnected)) throw error
   }
   return printed

@@ -91,6 +91,9 @@ function fail(error: Error): void {
   process.exitCode = exitCodes.conflict
 }
 
-/** Node has replaced the invalid bytes of its arguments. Only Linux shows the original ones. */
+/**
+ * Whether the command line is valid UTF-8. Node replaces invalid bytes in `process.argv`, so this reads the original
+ * ones from /proc. Without /proc, it returns true.
+ */
 const areArgumentsUtf8 = (): boolean =>
   !existsSync('/proc/self/cmdline') || isUtf8(readFileSync('/proc/self/cmdline'))

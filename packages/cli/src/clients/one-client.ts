@@ -54,7 +54,7 @@ export async function kickClient(
     )
 }
 
-/** Lists the candidates of an ambiguous id before it fails. */
+/** Returns an error handler that rethrows. If the id matches several clients, the handler first prints them. */
 const explain =
   (json: boolean) =>
   (failure: unknown): never => {

@@ -40,7 +40,7 @@ export class Subprocess {
   /** Requests a graceful shutdown, and kills the process after `limitMs`. Resolves when it has exited. */
   async leave(limitMs: number): Promise<void> {
     this.requestShutdown()
-    // A stopped process handles no signal.
+    // Resume the process in case it is paused, or it could not handle the request.
     this.resume()
     const killTimer = setTimeout(() => this.kill(), limitMs)
     await this.ended

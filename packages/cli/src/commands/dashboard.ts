@@ -30,7 +30,7 @@ export default operatorCommand({
       '/tree/code',
       operator ? { operator } : {},
     )
-    // An older server ignores the field, and issues a code for the tree alone.
+    // An older server ignores `operator` in the request, and issues a login code that grants only the tree view.
     if (operator && scope !== 'operator')
       throw CliFailure.unreachable(
         'the server does not support "jwp dashboard --operator"',

@@ -9,7 +9,10 @@ import { isConfirmed } from '../terminal/confirm.js'
 import { print, printJson } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
 
-/** What "clear" removes. Sessions come first, since they can keep groups alive. */
+/**
+ * The kinds of data that `jwp usage clear` removes, in order. MQTT sessions come first, because they can keep a
+ * consumer group alive.
+ */
 const nouns: Readonly<Record<string, string>> = {
   sessions: 'MQTT session',
   retained: 'retained message',

@@ -22,7 +22,8 @@ export const keysOf = (service: Service): Option[] =>
 /** @throws CliFailure that names the line */
 export function readConfigFile(path: string, service: Service): GivenValues {
   const root = readYamlFile(path)
-  // A failed template or a half-written file must not start an open server.
+  // Reject an empty file, which a failed template or an interrupted write may leave. The server would otherwise start
+  // without its access restrictions.
   if (root.type === 'empty')
     throw failureAt(path, 1, 'the file has no settings', 'write {} if that is intended')
   if (root.type !== 'map')
@@ -116,12 +117,13 @@ function textOf(option: Option, value: YamlValue, { path, folder, line }: Locati
       `takes ${isList(option) ? 'a list of plain values' : 'a single value'}`,
       `write ${option.flag}: ${option.kind.placeholder ?? 'true'}, and quote a value that contains brackets or ": "`,
     )
-  // A block scalar ends with a line break.
+  // Strip the line break that ends a YAML block scalar (`|` or `>`).
   const text = value.type === 'text' ? value.text.replace(/\n$/, '') : ''
   if (text === '')
     throw wrong('has no value', 'add one or remove the line, and quote a value that begins with #')
   if (isCommand(option)) return text
-  // Other brokers count seconds, and a retention that is a thousand times too short deletes messages.
+  // Require a unit for durations. A bare number means seconds in other brokers but milliseconds in JWP, so a retention
+  // limit could delete messages a thousand times too early.
   if (option.kind.placeholder === '<time>' && Number(text) > 0)
     throw wrong('needs a unit', `write ${text}ms or ${text}s`)
   if (/\$\{\w+[}:]/.test(text) || (isPath(option, text) && /^(\$\w|%\w+%)/.test(text)))

@@ -67,15 +67,16 @@ export async function loadConfiguration<Flags extends FlagRecord>(
       ? read()
       : await withInheritedFile(read(), JSON.parse(inherited) as InheritedFile, typed, variables)
   } catch (error) {
-    // A misspelt variable may be the cause.
+    // Warn about unknown environment variables, because a misspelt one may have caused this error.
     unknownVariables(variables.keys(), allOptions, (flag) => typed[flag] !== undefined).forEach(printWarning)
     throw error
   }
 }
 
 /**
- * An autoscaled server starts with the settings in force, which it gets as variables, since the file may have been edited
- * meanwhile. On SIGHUP the file replaces those variables, so that a rotated token stops working there too.
+ * Lets an autoscaled server reload the configuration file of the server that started it. At start-up it gets that
+ * server's current settings as environment variables, because the file may have been edited since it was loaded. On
+ * SIGHUP it reads the file in place of those variables, so that changes such as a rotated token reach it too.
  */
 async function withInheritedFile<Flags extends FlagRecord>(
   first: Configuration<Flags>,

@@ -9,8 +9,8 @@ import { inheritedFileVariable, variableOf, type Environment } from './variables
 const { operatorToken, httpToken } = ownServerOptions
 
 /**
- * Whether an option is specific to one server. The operator token is `ownOnly` just to keep it off command lines, and
- * may be shared.
+ * Whether an option is specific to one server, and so is not inherited. The operator token is inherited although it is
+ * marked `ownOnly`, which in its case only keeps it off command lines.
  */
 const isOwn = ({ ownOnly, flag }: Option): boolean =>
   ownOnly === true && flag !== operatorToken.flag && flag !== operatorToken.file
@@ -60,7 +60,10 @@ export const withoutOwnSettings = (file: GivenValues): GivenValues =>
     ),
   )
 
-/** For `--autoscale-command`: the file's settings that must match in a cluster, as if they had been variables. */
+/**
+ * Environment variables for `--autoscale-command`. They pass on those settings from the configuration file that must be
+ * equal on all servers.
+ */
 export function matchingVariables(given: GivenValues): Environment {
   const matching = serviceOptions.server.filter(
     ({ flag, mustMatch }) => mustMatch && given.get(flag)?.source === 'file',

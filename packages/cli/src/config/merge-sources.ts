@@ -23,7 +23,8 @@ export function mergeSources(sources: Sources): GivenValues {
   const fileFlags = new Set(options.map((option) => option.file))
   const given = new Map<string, GivenValue>()
   for (const option of options.filter(({ flag }) => !fileFlags.has(flag))) {
-    // A secret and the file that holds it are one setting. An overridden variable is not read, so it cannot fail.
+    // An option and its file variant count as one setting, and the first source that has either wins. Later sources are
+    // not read, so an invalid but overridden variable causes no error.
     const forms = [option, ...options.filter(({ flag }) => flag === option.file)]
     for (const [read, form] of readers.flatMap((read) => forms.map((form) => [read, form] as const))) {
       const value = read(form, sources)
@@ -76,7 +77,8 @@ function checkTogether(given: GivenValues, { options, flags, command }: Sources)
   const wrong = (message: string): CliFailure => CliFailure.usage(message, `jwp ${command} --help`)
   for (const { flag, needs = [], excludes = [] } of options) {
     if (!isUsed(flag)) continue
-    // Turning a feature off, as with `--no-autoscale`, leaves its other settings in the file valid.
+    // A required switch counts as present even if it is false. So `--no-autoscale` does not turn the file's other
+    // autoscale settings into errors.
     const missing = needs.filter((each) => values[each] === undefined)
     if (missing.length > 0) throw wrong(`${described(flag)} requires ${missing.map(nameOf).join(' and ')}`)
     const conflict = excludes.find(isUsed)

@@ -17,8 +17,8 @@ const otherVariables = [
 ]
 
 /**
- * Address variables set for `--autoscale-command` and by older systemd units, mapped to the flags that they are passed
- * as.
+ * Maps address variables to flags. An `--autoscale-command` or an older systemd unit gets these variables, and passes
+ * their values to `jwp server` as these flags.
  */
 const flagsOfAddresses: Environment = {
   JWP_HOST: 'lh',
@@ -28,16 +28,16 @@ const flagsOfAddresses: Environment = {
 }
 
 /**
- * Unsets the address variables, so that a spawned server is not taken for one started by `--autoscale-command` and
- * reads all its variables.
+ * Unsets the address variables for a spawned server. If it inherited them, it could conclude that `--autoscale-command`
+ * had started it, and would ignore the variables in `starterSettings`.
  */
 export const withoutAddresses: Environment = Object.fromEntries(
   Object.keys(flagsOfAddresses).map((name) => [name, undefined]),
 )
 
 /**
- * Variables that describe the server which ran `--autoscale-command`. The new server ignores them, so the command must
- * pass them as flags.
+ * Variables in which a server passes its settings to `--autoscale-command`. The server that the command starts ignores
+ * them, so they take effect only if the command turns them into flags.
  */
 const starterSettings = ['JWP_CLOCK', 'JWP_MAX_CLIENTS', 'JWP_AUTOSCALE_MAX', 'JWP_END_WHEN_IDLE']
 

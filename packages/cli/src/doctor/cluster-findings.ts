@@ -54,7 +54,10 @@ export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
   })
 }
 
-/** Findings for strict mode. Children only repeat the problem at the top of their tree, so theirs are skipped. */
+/**
+ * Findings for strict mode. Servers with a parent are skipped, because they only repeat the problem that the top server
+ * of their tree reports.
+ */
 export function strictFindings(servers: readonly ServerStatus[]): Finding[] {
   const namesWith = (isStrict: boolean): string[] =>
     servers.filter(({ strict }) => (strict !== undefined) === isStrict).map(({ name }) => name)

@@ -3,7 +3,10 @@ import type { QuotaStatus, ServerStatus } from '@jwp/protocol'
 import { amountOf } from '../terminal/readable-numbers.js'
 import type { Finding } from './machine-findings.js'
 
-/** The alert in `deploy/monitoring/alerts.yaml` has the same threshold. A single user is refused from 15/16 on. */
+/**
+ * A quota is reported at this fraction of its limit, as in `deploy/monitoring/alerts.yaml`. That is before refusals
+ * begin: a single user can fill only 15/16 of a quota.
+ */
 const nearlyFull = 0.8
 
 const remedies: Readonly<Record<string, string>> = {
@@ -19,7 +22,9 @@ const remedies: Readonly<Record<string, string>> = {
 
 const loadOf = ({ used, limit }: QuotaStatus): number => used / Math.max(1, limit)
 
-/** Every server has this quota, as a fixed share of its own `--quota-memory`. */
+/**
+ * A figure for comparing the servers' `--quota-memory`: the `connection-memory` limit, which is a fixed share of it.
+ */
 const memoryOf = ({ quotas }: ServerStatus): number | undefined =>
   quotas?.find(({ name }) => name === 'connection-memory')?.limit
 

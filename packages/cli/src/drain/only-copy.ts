@@ -6,11 +6,14 @@ import type { NamedServer } from '../access/find-server.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 
-/** By topic or filter: the log index of the newest pending message that a server lacks. */
+/** For each topic or filter, the log index of the newest undelivered message that a server no longer stores. */
 type Lacking = ReadonlyMap<string, number>
 
 const askWithinMs = 10_000
-/** Check repeatedly: servers with equal limits drop the same messages, but each evicts only once a second. */
+/**
+ * How many times to check before reporting an only copy. Eviction runs once a second, so this server may be about to
+ * drop the messages that the others have just dropped.
+ */
 const looks = 6
 const lookEveryMs = 500
 

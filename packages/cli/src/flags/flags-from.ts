@@ -38,8 +38,9 @@ export function flagsFrom<const Defined extends Options>(options: Defined): Flag
 }
 
 /**
- * Flags that a variable or a configuration file can set too. oclif only parses them: `mergeSources` reads the variables,
- * and checks what is required once all sources are known. A switch gets a `--no-` form, which overrides the others.
+ * Builds flags for options that an environment variable or a configuration file can also set. oclif only parses the
+ * command line; `mergeSources` reads the variables and checks for required options. Each boolean flag gets a `--no-`
+ * form, to turn off what a variable or the file turns on.
  */
 export function configurableFlagsFrom<const Defined extends Options>(options: Defined): FlagsFrom<Defined> {
   const flags = withFiles(options).map((plain) => {
@@ -84,7 +85,8 @@ export const optionOf = (flag: object): Option | undefined => (flag as { option?
 export const optionsOf = (flags: Readonly<Record<string, object>>): Option[] =>
   Object.values(flags).flatMap((flag) => optionOf(flag) ?? [])
 
-// Builds an oclif flag. Value defaults are withheld, because oclif would treat them as given and enforce `dependsOn`.
+// Builds an oclif flag. Only boolean defaults are passed on: oclif would treat any other default as set by the user,
+// and demand the flags in `dependsOn`.
 function flagFrom(option: Option): object {
   const { flag, char, kind, negatable, needs, excludes, required, group } = option
   const shared = {
@@ -127,7 +129,7 @@ function summaryOf(option: Option): string {
   const isSwitch = kind.placeholder === undefined && !negatable
   const value = defaultInWords(option)
   const facts = [
-    // oclif cannot mark a flag as required if a variable or a file may replace it.
+    // Add "required" here, because oclif does not enforce or label an option that a variable or a file may supply.
     ...(required && env !== undefined ? ['required'] : []),
     ...(required || isSwitch || value === 'none' ? [] : [`default: ${value}`]),
     ...(env === undefined ? [] : [`env: ${env}`]),

@@ -1,4 +1,4 @@
-/** A command that needs the operator token. It has -rp, -rh, --operator-token and the TLS flags without naming them. */
+/** Defines a command that needs the operator token, and adds -rp, -rh, --operator-token and the TLS flags to it. */
 import type { Options, Settings } from '@jwp/protocol/options'
 import type { Command } from '@oclif/core/command'
 import type { InferredArgs } from '@oclif/core/interfaces'

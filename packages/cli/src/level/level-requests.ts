@@ -7,8 +7,8 @@ import { findLocalServer } from '../access/ask-as-operator.js'
 import { RequestRejected, type OperatorClient } from '../access/operator-answer.js'
 
 /**
- * Reads the cluster's level and versions. A server below feature level 6 lists no versions. If it is local, its secret
- * is in the keyring, and the command collects them as `jwp tree` does.
+ * Reads the cluster's feature level and its servers' versions. A server below level 6 does not list the versions. If
+ * that server is local, this uses its secret from the keyring to ask each server, as `jwp tree` does.
  * @throws CliFailure
  */
 export async function readLevel(server: OperatorClient): Promise<LevelAnswer> {

@@ -1,4 +1,7 @@
-/** The values of `jwp history` and `jwp retention`. They refuse bare numbers that would be read in the wrong unit. */
+/**
+ * Parsers for the flag values of `jwp history` and `jwp retention`. They reject a number without a unit where it could
+ * be misread.
+ */
 import { duration, size, type OptionKind } from '@jwp/protocol/options'
 import { isBare, moment, readAge, readMoment } from './moment-kind.js'
 

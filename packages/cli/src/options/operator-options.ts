@@ -37,7 +37,10 @@ export interface Credentials {
   readonly tls: TlsIdentity | undefined
 }
 
-/** Reads the TLS files, and the secrets among the options by their names. @throws CliFailure when a file cannot be used */
+/**
+ * Reads the TLS files and the value of each secret option. The secrets are returned under their option names.
+ * @throws CliFailure when a file cannot be used
+ */
 export async function readCredentials(
   options: Options,
   flags: FlagValues<typeof tlsOptions>,

@@ -17,7 +17,10 @@ export function filesOfServer(
   options: ServerProcessOptions,
   server: RunningServer,
 ): Reloadable[] {
-  /** Whether the value comes from the file that this flag names, or may come from the configuration file. */
+  /**
+   * Whether SIGHUP can reload a setting: from its own file if `fileFlag` is set and is not a pipe, or from the
+   * configuration file if the flag is unset.
+   */
   const mayChange = (fileFlag: string): boolean =>
     fileFlag in flags ? !isPipe(flags[fileFlag]) : reread !== undefined
   const token = (what: string, name: 'operatorToken' | 'httpToken'): Reloadable[] => {
@@ -62,7 +65,7 @@ function secretRenewal(file: unknown, first: string | undefined): Reloadable[] {
 }
 
 function fileRenewal(what: string, file: string | undefined, put: (contents: Buffer) => void): Reloadable[] {
-  // A pipe can be read only once.
+  // Reload only regular files, because a pipe can be read only once.
   if (file === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return []
   // Pass no initial value to compare with, because the file may have changed since the server read it.
   return [renewalOf(what, undefined, () => readFileSync(file), put)]

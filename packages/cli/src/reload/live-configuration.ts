@@ -11,7 +11,9 @@ export interface ProcessLog {
   warn(info: string): void
 }
 
-/** SIGHUP also means that the terminal has closed, which a server outlives. */
+/**
+ * Logged on SIGHUP if there are no files to reload. The process keeps running, so that it survives a closed terminal.
+ */
 const nothingToRead = 'SIGHUP ignored: use SIGTERM to stop this process'
 
 export class LiveConfiguration {
@@ -55,7 +57,7 @@ export class LiveConfiguration {
         log.warn(`SIGHUP: ${part.what} not reloaded: ${(error as Error).message}`)
       }
     }
-    // Only now has the log file been reopened. An earlier warning would go to the rotated file.
+    // Warn only after the loop above has reopened the log file, or the warning would go to the rotated file.
     if (fileError !== undefined) log.warn(`SIGHUP: the configuration not reloaded: ${fileError}`)
     if (changes.pending.length > 0) log.warn(`SIGHUP: restart to apply ${changes.pending.join(', ')}`)
     log.note(`SIGHUP: ${renewed.length === 0 ? 'nothing changed' : `reloaded ${renewed.join(', ')}`}`)
@@ -79,7 +81,8 @@ export class LiveConfiguration {
         ...[...this.#given].filter(([key]) => !keys.includes(key)),
         ...[...next.given].filter(([key]) => keys.includes(key)),
       ])
-      // The next start must work, and so must the mixture of old and new that runs until then.
+      // Validate both the complete new settings, which the next start will use, and the partly updated ones that apply
+      // until then.
       for (const flags of [next.flags, valuesOf(given)]) if (!this.#namesPipe(flags)) this.check(flags)
       this.#given = given
       return { applied, pending: changed.filter((key) => !keys.includes(key)) }

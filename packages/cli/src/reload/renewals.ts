@@ -12,8 +12,8 @@ export interface Reloadable {
    */
   readonly renew: (flags: FlagRecord) => boolean
   /**
-   * The flags whose new values `renew` can apply without a restart.
-   * @throws Error if it would reject them
+   * Returns the names of the flags whose values in `next` can be applied by `renew` without a restart.
+   * @throws Error if those values are invalid
    */
   readonly follows?: (next: FlagRecord) => readonly string[]
 }

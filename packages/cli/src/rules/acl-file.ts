@@ -22,7 +22,7 @@ export const aclFormat: RuleFormat<AclRule> = {
 function readRule(fields: Fields): AclRule {
   const verdict = fields.required('verdict', (text) => choice('allow', 'deny').read(text))
   const may = fields.required('may', (text) => choice(...accessKinds).read(text))
-  // Unlike --who, this key has no default, because a lost line would extend the rule to everyone.
+  // Unlike --who, this key has no default. Otherwise deleting its line by accident would apply the rule to everyone.
   const who = fields.required('who', checkedBy(whyNoSubject))
   const isLiteral = fields.optional('literal', (text) => valueOfText(literalOption, text)) === true
   const filter = fields.required(
@@ -38,7 +38,10 @@ const literalOption = { flag: 'literal', kind: toggle, help: '' }
 const whyNoSubject = (who: string): string | undefined =>
   who.length > 1_024 ? 'the user name is too long' : whyNobody(who)
 
-/** The server stores some filters below `$session/`, and lists them without that prefix. */
+/**
+ * Rejects the server's internal spelling of a system or presence filter, which starts with `$session/`. The server
+ * lists such a rule without that prefix, so the file would never match its list.
+ */
 function whyNoAlias(may: AclRule['may'], filter: string): string | undefined {
   const listed = /^\$session\/(.*)/s.exec(filter)?.[1] ?? ''
   return isSysFilter(listed) || (may === 'subscribe' && listed === presenceFilter)

@@ -1,9 +1,10 @@
 /**
- * Orders the changes between two sets of ACL rules. The plan passes through a midpoint that allows only what both sets
- * allow. Each state before it allows no more than the old set, and each state after it no more than the new one.
+ * Orders the changes from an old set of ACL rules to a new one. The first phase narrows access to a midpoint that
+ * allows only what both sets allow, and the second widens it to the new set. So each state stays within one of the two
+ * sets.
  *
- * Holding old and new permissions together would not be safe, because some requests need two: reading a dead letter,
- * joining a group and directing a reply.
+ * Mixing old and new permissions could allow a request that neither set allows, because some requests need two
+ * permissions: reading a dead letter, joining a group and directing a reply.
  */
 import { anonymous, filterCovers, filterMatches } from '@jwp/protocol'
 import { hasPlaceholders, ruleKey, type AclRule } from './acl-rule.js'
@@ -29,7 +30,8 @@ function midpointOf(current: Rules, desired: Rules): Rules {
   const midpoint = new Map<string, AclRule>()
   const keepShared = (rules: Rules, others: Rules): void => {
     const [allows, reserved] = [allowsIn(others), reservedIn(others)]
-    // An allow rule that the other set implies stays, so that widening or narrowing it interrupts no client.
+    // Keep an allow rule if the other set grants the same access in another way. Clients that both sets allow then keep
+    // their access while a rule is widened or narrowed.
     const isImplied = (rule: AclRule): boolean =>
       (rule.may === 'group' && isFree(reservedBy(rule), reserved)) ||
       allows.some((each) => covers(each, rule))
@@ -41,7 +43,8 @@ function midpointOf(current: Rules, desired: Rules): Rules {
   }
   keepShared(current, desired)
   keepShared(desired, current)
-  // A group name without an allow rule is free for all. A rule that matches no client keeps it reserved.
+  // Any client may use a consumer group name that no allow rule mentions. If the midpoint has lost a name's last allow
+  // rule, add one that matches no client, so that the name stays restricted.
   const reserved = reservedIn(midpoint)
   for (const rule of [...allowsIn(current), ...allowsIn(desired)]) {
     if (rule.may !== 'group' || reserved.has(reservedBy(rule)) || reserved.has(anyName)) continue
@@ -69,10 +72,10 @@ const isFree = (name: string, reserved: ReadonlySet<string>): boolean =>
 /** Whether the first rule matches every request that the second does. Returns false when unsure. */
 function covers(wide: AclRule, narrow: AclRule): boolean {
   if (wide.may !== narrow.may || !coversSubject(wide.who, narrow.who)) return false
-  // A placeholder and literal text can be spelt alike.
+  // The filters cannot be compared if text such as `{user}` is a placeholder in one rule and literal in the other.
   if (wide.literal !== narrow.literal && wide.filter.includes('{')) return false
   const [outer, inner] = [filterFor(wide, narrow.who), filterFor(narrow, narrow.who)]
-  // filterMatches rejects most pairs without splitting them.
+  // `filterMatches` is only a fast pre-check, which rejects most pairs without splitting them into levels.
   return (inner === '#' || filterMatches(outer, inner)) && filterCovers(outer, inner)
 }
 

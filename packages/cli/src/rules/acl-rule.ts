@@ -17,13 +17,19 @@ export const ruleKey = ({ who, may, filter, literal = false }: AclRule): string 
 export const ruleText = (rule: AclRule): string =>
   `${rule.verdict} ${rule.may} ${rule.filter} --who ${rule.who}${needsLiteralFlag(rule) ? ' --literal' : ''}`
 
-/** The server does not record that text such as %u was meant literally, but rejects it without the flag. */
+/**
+ * Whether creating this rule needs `--literal`. That includes a filter with text such as %u: the server accepts it only
+ * with the flag, but does not list the rule as literal.
+ */
 export const needsLiteralFlag = (rule: AclRule): boolean =>
   !hasPlaceholders(rule) && (rule.literal === true || whyNoRule(rule, false) !== undefined)
 
 export const hasPlaceholders = ({ filter, literal }: AclRule): boolean =>
   literal !== true && /(^|\/)\{(user|client)\}(\/|$)/.test(filter)
 
-/** An older server would store a placeholder as text. Resetting such a rule is harmless. */
+/**
+ * Whether this rule needs feature level 4. A rule with a placeholder does, because an older server would store the
+ * placeholder as plain text. Removing such a rule (verdict `default`) is safe at any level.
+ */
 export const needsLevel4 = (rule: AclRule): boolean =>
   rule.who === 'users' || rule.may === 'group' || (rule.verdict !== 'default' && hasPlaceholders(rule))

@@ -32,7 +32,7 @@ export function applyChange<Item>(items: Map<string, Item>, { key, after }: Chan
   else items.set(key, after)
 }
 
-/** The largest size of the set after one of these additions; 0 if there is none. */
+/** The largest size that the set grows to while these changes are applied in order, or 0 if they add nothing. */
 export function peakSize(initialSize: number, changes: readonly Change<unknown>[]): number {
   let [size, peak] = [initialSize, 0]
   for (const { before, after } of changes) {

@@ -24,7 +24,8 @@ export async function executePlan<Item extends object>(
         index = (await store.commit(change)).index
         applyChange(expected, change)
         done++
-        // The first commit also brings a lagging server up to date.
+        // Always verify after the first commit: the plan may be based on a lagging server's list, and the commit has
+        // brought that server up to date.
         const isDue = done === 1 || (done - verified) * itemsComparedPerStep >= expected.size
         if (!isDue && change !== phase.at(-1)) continue
         await verify(store, expected)

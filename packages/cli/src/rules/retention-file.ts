@@ -26,7 +26,7 @@ export const retentionFormat: RuleFormat<Policy> = {
     filter,
     age: ageMs && ageText(ageMs),
     messages: messages === unlimited ? 'unlimited' : messages,
-    // A size below 1 KiB needs a unit.
+    // Write small sizes in kB, because the parser rejects a number below 1,024 that has no unit.
     bytes: bytes && (bytes < 1_024 ? `${bytes / 1_000}kB` : sizeText(bytes)),
   }),
 }
@@ -41,10 +41,13 @@ function limitOf(kind: OptionKind<number>): (text: string) => number {
   }
 }
 
-/** The server lists this count as no limit. Concurrent changes can leave a policy with nothing else. */
+/**
+ * The message count that means "no limit". It represents a policy without any limits, which concurrent changes can
+ * produce.
+ */
 const unlimited = Number.MAX_SAFE_INTEGER
 
-/** The one form of a policy in which a file and a server's listing compare equal. */
+/** Converts a policy to a canonical form, so that one read from a file can be compared with one that a server lists. */
 export function normalised(policy: Policy): Policy {
   const limited = policy.messages === unlimited ? { ...policy, messages: undefined } : policy
   return hasLimit(limited) ? limited : { ...policy, messages: unlimited }

@@ -2,8 +2,8 @@
  * Orders the changes between two sets of retention policies. Policies are set from the most specific to the least, and
  * then removed from the least specific to the most.
  *
- * Every topic therefore moves directly from its old policy to its new one. A byte limit is shared only by topics that
- * share it in the old set or in the new one, since all more specific policies of that set are in force with it.
+ * Every topic therefore moves directly from its old policy to its new one. Whenever a policy is in force, so are the
+ * more specific ones of its set. So it never covers extra topics, which would compete for its byte limit.
  */
 import type { PolicyLimits } from '@jwp/protocol'
 import { specificityOf } from '@jwp/protocol/internal'

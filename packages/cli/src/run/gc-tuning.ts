@@ -11,8 +11,9 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /**
- * Between collections the heap may grow by `garbageBytes`, and by at least `leastPercent` of its size, which keeps the
- * cost per byte constant. With a data folder the log is not in memory, and a small footprint is expected.
+ * Between collections the heap may grow by `garbageBytes` or by `leastPercent` of its size, whichever is more. The
+ * percentage keeps the collection cost per byte constant in a large heap. The `disk` values are lower, because a server
+ * with its log on disk is expected to use little memory.
  */
 const tunings = {
   memory: { garbageBytes: 167_772_160, leastPercent: 100, checkEveryMs: 30_000 },

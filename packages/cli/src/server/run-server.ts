@@ -30,7 +30,7 @@ import { checkServerSettings, serverSettingsOf } from './server-settings.js'
 export async function runServer(configuration: Configuration, argv: readonly string[]): Promise<void> {
   const { flags, warnings } = configuration
   if (flags['lp'] === undefined) {
-    // A misspelt variable may be the cause.
+    // Print the warnings first, because the port may be missing due to a misspelt environment variable.
     warnings.forEach(printWarning)
     throw CliFailure.usage('Missing required flag -lp', 'jwp server --help')
   }

@@ -101,7 +101,8 @@ const secondsBetween = (before: Load | undefined, load: Load): number =>
   before === undefined ? 0 : (load.nowMs - before.nowMs) / 1_000
 
 /**
- * Rates per topic. All servers share the log, so one supplies the publish rates, and each adds its subscriber count.
+ * Computes the rates per topic. Publish rates come from one server, because all have the same log. A delivery rate is
+ * the publish rate times the topic's subscribers at all servers.
  */
 function topicLoads(before: LoadPoll, loads: readonly Load[]): TopicLoad[] {
   const source = loads.find(({ status }) => status.role === 'root') ?? loads[0]

@@ -36,7 +36,7 @@ export function upSettingsOf(
       `--min-in-sync ${minInSync} needs that many servers`,
       `jwp up --strict --servers ${minInSync + 1}`,
     )
-  // The processes inherit the other variables.
+  // Convert to flags the environment variables that the child processes do not inherit.
   const fromVariables = options
     .filter(
       (option) =>

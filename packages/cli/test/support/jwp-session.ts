@@ -15,7 +15,8 @@ export class JwpSession {
 
   /** The environment variables that the session's commands get. */
   get environment(): Readonly<Record<string, string>> {
-    // Neither a busy machine nor a nearly full disk may change what servers do.
+    // Use a long heartbeat timeout and a low free-space threshold, so that a busy machine or a nearly full disk does
+    // not affect the tests.
     return { JWP_RUNTIME_DIR: this.folder, JWP_SILENCE_LIMIT: '15s', JWP_HISTORY_MIN_FREE: '16MiB' }
   }
 

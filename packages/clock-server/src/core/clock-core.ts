@@ -35,7 +35,7 @@ export type ClockEffect =
   | { readonly type: 'persist-ceiling'; readonly ceiling: Timestamp }
 
 export interface ClockCoreOptions {
-  /** The ceiling read from disk at start-up; 0 for a new clock. */
+  /** The stored upper bound on all timestamps issued so far, read from disk at start-up; 0 for a new clock. */
   readonly ceiling: Timestamp
   /**
    * How far ahead the ceiling is set, in milliseconds. A higher value means fewer writes but a bigger jump at a
@@ -128,8 +128,8 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
     if (!Number.isSafeInteger(count) || count < 1) return 'count must be a whole number, 1 or more'
     if (count > maxGrantCount) return `at most ${maxGrantCount} timestamps at once`
     if (!isTimestamp(atLeast)) return 'atLeast must be a timestamp'
-    // A value up to the ceiling may have been granted while the wall clock was wrong, so it never counts as too far
-    // ahead.
+    // Never reject a lower bound that this clock may have issued itself. Such a timestamp can be far in the future if
+    // the wall clock was wrong at the time.
     const isGranted = atLeast <= Math.max(this.#ceiling, this.#last)
     if (!isGranted && atLeast > timestampAtUnixMs(nowMs + maxAheadMs))
       return 'atLeast is more than a day ahead of this clock'
@@ -155,7 +155,8 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
       served++
     }
     this.#waiting.splice(0, served)
-    // With half a step left, write the next ceiling, so that requests need not wait for the disk.
+    // Persist a higher ceiling once half of the reserved timestamps are used, so that requests need not wait for the
+    // disk.
     if (this.#last > this.#ceiling - (this.#options.ceilingStepMs * ticksPerMs) / 2)
       this.#raiseCeiling(this.#last, effects)
     return effects

@@ -24,7 +24,7 @@ export interface LeadershipOptions {
    * replaces a dead leader sooner. The lease is renewed four times per duration.
    */
   readonly leaseMs: number
-  /** Renews the lease only while timestamps are requested. Default: always. */
+  /** If true, the leader stops renewing its lease while no timestamps are requested. Default: false. */
   readonly mayIdle?: boolean
 }
 
@@ -32,9 +32,15 @@ export interface LeadershipOptions {
 const standbyFactor = 1.1
 const renewalsPerLease = 4
 const pollsPerLease = 5
-/** Renewal continues for this many lease durations after the last request, which is longer than a standby's wait. */
+/**
+ * A clock becomes idle this many lease durations after its last request. This exceeds `standbyFactor`, so that a
+ * standby that gets a request stays active long enough to take over.
+ */
 const busyLeases = 2
-/** An idle leader writes once per this many lease durations. A standby without requests waits twice as long. */
+/**
+ * An idle leader rewrites the lease record once per this many lease durations. An idle standby takes over only after
+ * seeing no write for twice as long.
+ */
 const idleLeases = 30
 /** The maximum number of distinct errors reported during one store outage. */
 const maxReportedErrors = 8
@@ -45,7 +51,10 @@ interface Term {
   ceiling: Timestamp
   /** The end of the lease, by whichever clock reaches it first, since the monotonic clock may stop during sleep. */
   until: Moment
-  /** The end of the nominal leadership: like `until`, but extended by an idle leader's reads. */
+  /**
+   * Until when this clock reports itself as the leader. An idle leader lets its lease (`until`) expire, but extends
+   * this time whenever it reads the lease record and finds it unchanged.
+   */
   namedUntil: Moment
 }
 
@@ -75,7 +84,10 @@ export class Leadership {
   #view: LeaseView | undefined
   /** When we first saw this revision. */
   #seenSinceMs = 0
-  /** The highest ceiling ever seen or written, kept in case the store loses its data. */
+  /**
+   * The highest timestamp ceiling (bound on issued timestamps) ever read or written, kept in case the store loses its
+   * data.
+   */
   #floor: Timestamp = 0
   /** Set while this clock believes that it wrote the store's latest record. */
   #term: Term | undefined
@@ -115,7 +127,10 @@ export class Leadership {
     return until === undefined ? next : Math.min(next, until)
   }
 
-  /** This clock is the leader. If it is idle, it must write before it serves. */
+  /**
+   * Whether this clock is the leader. That includes an idle leader, which must renew its lease before it issues
+   * timestamps.
+   */
   isLeading(now: Moment): boolean {
     return this.#ending === 'no' && isBefore(now, this.#term?.namedUntil)
   }
@@ -125,13 +140,19 @@ export class Leadership {
     return this.#ending === 'no' && isBefore(now, this.#term?.until)
   }
 
-  /** An idle period has just ended, and a write is about to show whether this clock may serve. */
+  /**
+   * Whether this clock is about to renew or take the lease after an idle period, so that requests should wait for the
+   * outcome.
+   */
   isWaking(now: Moment): boolean {
     if (this.#options.mayIdle !== true || this.#ending !== 'no' || !this.#hasStore) return false
     return this.#term !== undefined || now.steadyMs >= this.#freeAtMs()
   }
 
-  /** Timestamps are needed: some were requested, or the leader is gone. */
+  /**
+   * Ends an idle period, so that this clock renews the lease or competes for it. Called when timestamps are requested
+   * or the leader has died.
+   */
   needed(now: Moment): readonly LeadershipEffect[] {
     this.#now = now
     this.#busyUntilMs = now.steadyMs + busyLeases * (this.#view?.record ?? this.#options).leaseMs
@@ -139,7 +160,7 @@ export class Leadership {
     return this.#effects.splice(0)
   }
 
-  /** The stored ceiling, or undefined if this clock did not write the latest record. */
+  /** The stored upper bound on timestamps, or undefined if this clock did not write the latest lease record. */
   get ceiling(): Timestamp | undefined {
     return this.#term?.ceiling
   }
@@ -177,7 +198,7 @@ export class Leadership {
     return now.steadyMs < this.#freeAtMs() ? record.place : undefined
   }
 
-  /** Requests that the ceiling be raised as soon as possible. */
+  /** Requests that the stored upper bound on timestamps be raised to `ceiling` as soon as possible. */
   want(ceiling: Timestamp, now: Moment): readonly LeadershipEffect[] {
     this.#now = now
     if (this.#term !== undefined) this.#wanted = Math.max(this.#wanted, ceiling)
@@ -243,14 +264,17 @@ export class Leadership {
     this.#nextCallMs = sent.steadyMs + leaseMs / renewalsPerLease
   }
 
-  /** When the lease that we see is certainly over, and there is a reason to take it. */
+  /**
+   * The monotonic time from which this clock may take over. That is just after the leader's lease has expired, or much
+   * later if this clock is idle.
+   */
   #freeAtMs(): number {
     if (this.#view === undefined) return Infinity
     const { record } = this.#view
     if (record?.released === true) return -Infinity
-    // A missing record may have been deleted while its leader still serves, so wait a full lease anyway.
+    // If there is no lease record, still wait a full lease: it may have been deleted while a leader is serving.
     const { leaseMs, place } = record ?? this.#options
-    // A record with our own address is from a run of this clock that has ended.
+    // A record with this clock's address was left by its previous process, so take over promptly even when idle.
     const isVacant = place.host === this.#options.place.host && place.port === this.#options.place.port
     return this.#seenSinceMs + leaseMs * (this.#isBusy || isVacant ? standbyFactor : 2 * idleLeases)
   }
@@ -295,7 +319,8 @@ export class Leadership {
     this.#view = view
     this.#floor = Math.max(this.#floor, record?.ceiling ?? 0)
     if (record?.leader === this.#options.id && !record.released) {
-      // A write whose answer was lost. The lease counts from the next one, whose sending time is known.
+      // The record names this clock, so one of its writes succeeded but the answer was lost. A lease counts from when
+      // its write was sent, which is unknown here, so write again immediately.
       if (this.#term === undefined) this.#terms++
       this.#term = {
         until: longAgo,

@@ -35,9 +35,11 @@ export interface SharedClockState {
 export class SharedClock {
   readonly leadership: Leadership
   readonly #options: LeadershipOptions
-  /** The current term's core; undefined unless this clock wrote the store's latest record. */
+  /**
+   * Issues the timestamps of the current leadership term. Undefined unless this clock wrote the latest lease record.
+   */
   #clock: ClockCore | undefined
-  /** Totals from the cores of earlier terms. */
+  /** Counters carried over from this clock's earlier terms as leader. */
   #served = 0
   #refused = 0
   #notLeader = 0
@@ -92,10 +94,14 @@ export class SharedClock {
     return []
   }
 
-  /** Starts, updates or retires the term's core to match the leadership state. */
+  /**
+   * Creates the `ClockCore` when this clock becomes leader, passes it each newly stored ceiling, and discards it when
+   * the term ends.
+   */
   #follow(effects: SharedClockEffect[], now: Moment): void {
     const { ceiling } = this.leadership
-    // Redirect waiting requests once the lease expires. The next write may renew it, but they would be served too late.
+    // Once the lease has expired, answer waiting requests with NOT_LEADER. Waiting for a possible renewal would take
+    // too long.
     if (this.#clock !== undefined && !this.leadership.mayServe(now)) this.#dismiss(this.#clock, effects, now)
     if (ceiling === undefined) return this.#retire()
     const core = (this.#clock ??= this.#begin())
@@ -106,7 +112,7 @@ export class SharedClock {
   #begin(): ClockCore {
     return new ClockCore({
       ...defaultClockCoreOptions,
-      // Reserve one lease of timestamps at a time, as `Leadership` does when it writes.
+      // Reserve timestamps for one lease duration ahead, as `Leadership` does when it renews the lease.
       ceilingStepMs: this.#options.leaseMs,
       ceiling: this.leadership.beganAt,
     })

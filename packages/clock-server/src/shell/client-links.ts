@@ -29,7 +29,7 @@ export class ClientLinks {
   readonly #unflushed = new Set<Link>()
   /** The version of the protocol that each link speaks. */
   readonly #versions = new WeakMap<Link, number>()
-  /** Links whose last request used the packed format. */
+  /** Links whose last request used the compact encoding. Their timestamps are sent in that encoding too. */
   readonly #packed = new WeakSet<Link>()
   #nextId = 1
 

@@ -36,7 +36,7 @@ export interface ClockEngine {
   /** The election state, or undefined for a standalone clock. */
   readonly leadership: LeadershipState | undefined
   readonly state: ClockState
-  /** The store for a strict cluster's record. */
+  /** Stores the term, root and members of a cluster in strict mode. */
   readonly records: RecordStore
   /** Extra fields for `/status`. */
   readonly about: object

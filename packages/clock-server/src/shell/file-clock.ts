@@ -48,7 +48,7 @@ export class FileClock implements ClockEngine {
       execute: (effects) => {
         for (const effect of effects) this.#execute(effect)
       },
-      // The core has no deadlines.
+      // `ClockCore` acts only on input, and needs no timer.
       due: () => undefined,
     })
   }
@@ -103,8 +103,8 @@ export class FileClock implements ClockEngine {
 }
 
 /**
- * A missing file is only a warning: servers guard against duplicates themselves, and without a clock they would fall
- * back to one machine's time.
+ * The clock starts with this warning if its file has vanished. Refusing to start would be no safer: servers guard
+ * against duplicate timestamps themselves, and would fall back to one machine's time.
  */
 const missingFileWarning = (path: string): string =>
   `${path} is missing but was used before: restarting from this host's wall clock. Servers request timestamps above their last one, so their log gets no duplicates; other programs may see a timestamp twice. If you have a copy of the file, stop the clock and restore it`

@@ -20,7 +20,7 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
       path: '/metrics',
       // If loading fails, the next request tries again.
       answer: () => (made ??= options.metrics()).answer(),
-      // No descriptor is free, or the program's files are gone.
+      // Loading fails if no file descriptor is free, or if the installed files were removed.
       onFailure: 'cannot load the metrics library',
     },
   ])

@@ -74,7 +74,10 @@ export class PeerClock implements ClockEngine {
     this.#probes = setInterval(() => this.#probeLeader(), this.#options.leaseMs)
   }
 
-  /** An idle leader does not write, so only its closed port shows that it has died. */
+  /**
+   * Checks whether the leader's port refuses connections. The lease record cannot show promptly that a leader has died,
+   * because an idle leader also stops renewing it.
+   */
   #probeLeader(): void {
     this.#probe?.cancel()
     const leader = this.#core.leadership.leaderAt(moment())

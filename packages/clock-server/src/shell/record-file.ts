@@ -1,4 +1,7 @@
-/** The record of a strict cluster, in a file beside the ceiling. A damaged file is an error, never a missing record. */
+/**
+ * Stores a strict cluster's record (its term, root and members) in a file beside the clock's own. A damaged file is an
+ * error, and is never treated as missing.
+ */
 import { readFileSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'

@@ -1,4 +1,7 @@
-/** Serves the record of a strict cluster. Requests that arrive together share one read, so a flood of reads delays no write. */
+/**
+ * Handles servers' reads and writes of a strict cluster's record: its term, root and members. Requests that arrive
+ * together share one read of the store, so that a flood of reads delays no write.
+ */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import {
   appliesTo,
@@ -15,7 +18,7 @@ export interface StoredRecord {
   readonly record: ClusterRecord | undefined
 }
 
-/** Stores the cluster record. Failed calls reject with a human-readable error. */
+/** Stores a strict cluster's term, root and members. Failed calls reject with a human-readable error. */
 export interface RecordStore {
   read(): Promise<StoredRecord>
   /** @returns what the store holds afterwards, durably */
@@ -39,7 +42,7 @@ export class RecordKeeper {
   #waiting: (readonly [RecordRequest, RecordClient])[] = []
   #serving: Promise<void> | undefined
 
-  /** @param secret lets a server on another machine create the record without TLS */
+  /** @param secret without TLS, a remote server must prove that it knows this secret to create the cluster's record */
   constructor(
     private readonly store: RecordStore,
     private readonly secret: string | undefined,
@@ -86,7 +89,8 @@ export class RecordKeeper {
         for (const [{ nonce, write }, client] of batch) {
           if (write !== undefined && appliesTo(stored.record, write, sha256Hex))
             stored = await this.store.write(stored.revision, write.record)
-          // Servers read the record to learn whether a failover could change it.
+          // The answer to a read also reports if the store is unwritable, which tells the server that a failover would
+          // fail.
           const info = write === undefined ? await (whyReadOnly ??= this.#whyReadOnly()) : undefined
           client.answer({
             type: 'RECORD_RESULT',

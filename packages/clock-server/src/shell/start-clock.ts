@@ -1,6 +1,6 @@
 /**
- * A clock process: batched grants to servers, GET_TIME to any client; its ceiling on disk, or in the etcd that it
- * shares.
+ * Starts a clock process, which issues ranges of timestamps to servers and answers GET_TIME from any client. It keeps
+ * its state on disk, or in etcd if it is replicated.
  */
 import { randomBytes } from 'node:crypto'
 import { homedir } from 'node:os'
@@ -36,7 +36,7 @@ import { RecordKeeper } from './record-keeper.js'
 export interface ClockProcessOptions extends GivenOptions<Omit<typeof clockOptions, 'listenPort'>> {
   /** Port for servers, `GET_TIME` and HTTP alike. 0: any free one. */
   readonly listenPort: number
-  /** Runs a replicated clock, whose ceiling is in etcd. */
+  /** If set, the clock is one of several replicas that share their state through etcd. */
   readonly peers?: ClockPeersOptions | undefined
   /** Accept only TLS, and require servers to present a certificate from this CA. Default: plain TCP only. */
   readonly tls?: TlsIdentity | undefined
@@ -167,7 +167,7 @@ class ClockShell implements RunningClock {
     if (this.#engine === undefined || this.#ending) return
     this.#records ??= new RecordKeeper(this.#engine.records, secret)
     this.#records.ask(request, {
-      // With TLS, a link opens only with a certificate of the CA.
+      // With TLS, every link is trusted, because it has presented a certificate from the cluster's CA.
       isTrusted: tls !== undefined || isLoopbackHost(link.remoteHost),
       answer: (result) => {
         link.send({ ...result })

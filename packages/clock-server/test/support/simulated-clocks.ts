@@ -83,13 +83,13 @@ export class SimulatedClocks {
     if (!this.members[i]!.isPaused) this.#handle(i, { type: 'tick' })
   }
 
-  /** The store gets what this clock has asked. */
+  /** Executes this clock's pending call at the store, without delivering the answer yet. */
   arrive(i: number): void {
     const call = this.members[i]!.call
     if (call !== undefined) call.answer ??= this.#execute(call.call)
   }
 
-  /** The clock gets what the store has answered. */
+  /** Delivers the store's answer to this clock. */
   answer(i: number): void {
     const member = this.members[i]!
     const answer = member.call?.answer
@@ -125,7 +125,10 @@ export class SimulatedClocks {
     if (!this.members[i]!.isPaused) this.#handle(i, { type: 'release' })
   }
 
-  /** A server that has `atLeast` asks this clock for timestamps. Returns the last one that it got. */
+  /**
+   * Requests `count` timestamps above `atLeast` from clock `i`. Returns the last one, or undefined if it grants no new
+   * highest timestamp immediately.
+   */
   ask(i: number, count: number, atLeast = 0): number | undefined {
     if (this.members[i]!.isPaused) return undefined
     const before = this.#highest

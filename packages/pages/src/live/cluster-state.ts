@@ -80,7 +80,10 @@ export function presentAndGone({
   return [present, departed]
 }
 
-/** @param before the same server, or an earlier process of it */
+/**
+ * Describes how a server has changed between two samples, if it has.
+ * @param before the server in the previous sample, possibly from before a restart
+ */
 function eventOf(
   before: SampledServer | undefined,
   now: SampledServer,
@@ -98,7 +101,8 @@ function eventOf(
       : { atMs, text: `${name} is unreachable: ${now.trouble ?? 'unknown cause'}` }
   if (role === 'orphan')
     return before?.role === 'orphan' ? undefined : { atMs, text: `${name} is looking for a parent` }
-  // Do not compare `atMs`, which varies by about 100 ms between samples.
+  // Detect a new recovery without comparing `healed.atMs`, which varies by about 100 ms between samples of the same
+  // one.
   const hasHealed = healed?.lost !== before?.healed?.lost || healed?.tookMs !== before?.healed?.tookMs
   if (healed !== undefined && hasHealed && atMs - healed.atMs < maxRecoveryAgeMs)
     return {

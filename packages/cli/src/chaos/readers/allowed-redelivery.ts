@@ -22,7 +22,8 @@ export interface Absence {
  * @param troubles the periods during which faults were active
  */
 export function mayRepeatFrom({ leftMs, backMs, isAbrupt }: Absence, troubles: readonly Span[]): number {
-  // A fault can lose confirmations that a dead server had not logged, or that only one side of a partition has.
+  // A fault can lose the device's latest confirmations: their server may die before logging them, or they may reach
+  // only one side of a partition. So messages received up to `lateMs` earlier may be redelivered.
   const lateMs = confirmedWithinMs + loggedWithinMs + slackMs
   const felt = troubles.filter((trouble) => overlap(trouble, { fromMs: leftMs - lateMs, toMs: backMs }))
   if (felt.length > 0) return Math.min(leftMs, ...felt.map(({ fromMs }) => fromMs)) - lateMs

@@ -26,8 +26,9 @@ export class EventStreamReader {
   }
 
   /**
-   * @param mayRepeat drop duplicates, which are allowed after a partition if the stream resumes with an id from the
-   * junior side
+   * Returns the received messages, for the audit.
+   * @param mayRepeat omit duplicates. They are allowed after a partition, if the stream resumes with an event id from
+   * the side whose log was replaced in the merge
    */
   notes(mayRepeat: boolean): ReceiverRecord {
     const seen = new Set<string>()

@@ -28,13 +28,22 @@ interface Login {
   validUntilMs: number
 }
 
-/** etcd hashes the password, which can take longer than a request may. A later request then uses the token. */
+/**
+ * A login has its own timeout, because etcd's password hashing can outlast the request that triggered it. The login
+ * then continues, and a later request uses its token.
+ */
 const loginTimeoutMs = 5_000
-/** Each attempt with a wrong password costs etcd a hash too. */
+/** The delay before retrying a rejected password, because each attempt makes etcd compute an expensive hash. */
 const wrongPasswordPauseMs = 2_000
-/** An etcd that was restored from a snapshot can leave a request with a newer token unanswered. */
+/**
+ * Log in again if requests with a token get no answer for this long. After a restore from a snapshot, etcd can hang on
+ * a token that is newer than the snapshot.
+ */
 const unansweredTokenMs = 5_000
-/** The token has expired or died with etcd, roles have changed, or authentication has just been turned on. */
+/**
+ * The etcd errors that a new login fixes: the token has expired or was lost in a restart, roles have changed, or
+ * authentication has just been turned on.
+ */
 const needsLogin = /invalid auth token|revision (of auth store|in header) is old|user name is empty/
 
 export class EtcdGateway {

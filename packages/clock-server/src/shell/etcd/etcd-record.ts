@@ -91,8 +91,8 @@ export class EtcdRecord<Value> {
   }
 
   /**
-   * Sends a write whose condition never holds. etcd checks its quota, alarms and permissions before the condition, and
-   * stores no new revision.
+   * Checks that etcd accepts writes, by sending one whose condition never holds. etcd checks its quota, alarms and
+   * permissions before the condition, so it reports those errors but stores nothing.
    * @throws EtcdError
    */
   async checkWritable(): Promise<void> {

@@ -14,7 +14,10 @@ export const etcdLease = (options: RecordLocation): EtcdRecord<LeaseRecord> =>
       `etcd key ${options.key} does not hold a clock record (${why}): use another --key, or delete it if no server has ever used these clocks`,
   })
 
-/** The record of a strict cluster. Any clock serves it, leader or not: the transaction decides. */
+/**
+ * Stores a strict cluster's term, root and members in etcd. Standby clocks may write them too, because etcd's
+ * compare-and-set resolves conflicts.
+ */
 export function etcdRecords(options: RecordLocation): RecordStore {
   const etcd = new EtcdRecord({
     ...options,

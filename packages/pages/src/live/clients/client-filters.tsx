@@ -18,7 +18,7 @@ export function ClientFilters({ route }: { readonly route: Route }) {
     if (draft === undefined) return undefined
     if (draft === search) return setDraft(undefined)
     const timer = setTimeout(() => {
-      // One search is one step of the browser's history.
+      // Add a browser history entry when a search starts, and replace that entry as the user keeps typing.
       location[search === '' ? 'assign' : 'replace'](hashWith({ search: draft || undefined }))
     }, typingPauseMs)
     return () => clearTimeout(timer)

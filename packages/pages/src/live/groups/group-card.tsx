@@ -1,4 +1,7 @@
-/** The groups of one name, which share their dead letters. Each filter has its own members and lag. */
+/**
+ * The detail card for all consumer groups with one name. They share their dead letters, but each has its own filter,
+ * members and lag.
+ */
 import type { GroupReport } from '@jwp/protocol'
 import { numeral } from '../format.js'
 import { Detail, Facts } from '../operator/detail.js'

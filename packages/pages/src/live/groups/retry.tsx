@@ -7,7 +7,7 @@ import { Text } from '../operator/text.js'
 
 interface RetryProps {
   readonly name: string
-  /** The API counts dead letters since the group began, so all of them may have been retried already. */
+  /** Whether the group has ever had a dead letter. The API reports only that total, so none may be left to retry. */
   readonly isPossible: boolean
   readonly onRetry: () => void
 }

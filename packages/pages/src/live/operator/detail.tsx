@@ -17,7 +17,8 @@ export function Detail({ kind, name, closed, children }: DetailProps) {
     if (closed === undefined) return undefined
     const opener = document.activeElement as HTMLElement | null
     heading.current!.focus()
-    // The opener may be hidden until this render is complete.
+    // On closing, return the focus to the element that opened the card. Defer that, because the element may be hidden
+    // until the render is complete.
     return () => queueMicrotask(() => document.activeElement === document.body && opener?.focus())
   }, [])
   return (

@@ -27,6 +27,6 @@ export function withNewer(list: MessageList | undefined, page: MessagePage): Mes
 export function withOlder(list: MessageList, page: MessagePage): MessageList {
   const all = [...list.messages, ...page.messages]
   const messages = all.slice(-maxListed)
-  // If the newest are dropped, the next poll fetches them again.
+  // If the size limit dropped the newest messages, move `after` back so that the next poll fetches them again.
   return { messages, before: page.before, after: all.length > maxListed ? messages[0]!.cursor : list.after }
 }

@@ -12,7 +12,7 @@ export function Problem({ failure }: { readonly failure: Failure | undefined }) 
   )
 }
 
-/** @param lacking what the answer lacks if a server did not answer */
+/** @param lacking a plural noun, such as "clients", for the items that are missing if a server did not answer */
 export function Notices({
   result: { answer, failure },
   lacking,

@@ -10,7 +10,8 @@ interface PagerProps {
 }
 
 export function Pager({ of, cursor, next, go }: PagerProps) {
-  // Cursors only lead forwards. After a reload, the way back is to the first page.
+  // The API has no cursor for the previous page, so remember it for each page visited. A reload loses this map, and the
+  // button then leads to the first page.
   const previous = useRef(new Map<string, string | undefined>()).current
   if (cursor === undefined && next === undefined) return null
   const forwards = (): void => {

@@ -6,7 +6,10 @@ import { size } from '../format.js'
 
 export const Text = ({ of }: { readonly of: string | undefined }) => <bdi>{visibleText(of ?? '–')}</bdi>
 
-/** At most four lines of 120 characters, or else the first 240 characters of one line. */
+/**
+ * Matches the preview of a collapsed payload: up to three lines of at most 120 characters, then up to 240 characters of
+ * the next line.
+ */
 const beginning = /^(?:[^\n]{0,120}\n){0,3}[^\n]{0,240}/u
 
 const spacedHex = (hex: string): string => hex.replace(/..(?!$)/g, '$& ')

@@ -27,8 +27,8 @@ export interface TourStep {
   readonly messagesPerSecond: number
   readonly without?: string
   /**
-   * The simulated time at which to pause until the user acts. With a rule disabled, a violation depends on timing: one
-   * root kill in seven is harmless, and the step would never complete.
+   * The simulated time at which to pause until the user acts. A step that demonstrates a violation needs this: at an
+   * arbitrary time, one root kill in seven causes none, and the step would never complete.
    */
   readonly atMs?: number
 }

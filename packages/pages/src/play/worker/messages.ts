@@ -8,7 +8,7 @@ export type ToWorld =
       readonly say: 'open'
       readonly opening: number
       readonly scene: Scene
-      /** The fault mix of a `jwp sim` run, which uses only the scene's seed. */
+      /** If set, replays the `jwp sim` run with this fault mix. All of `scene` except its seed is then ignored. */
       readonly faults?: FaultMix | undefined
       readonly atMs: number
     }

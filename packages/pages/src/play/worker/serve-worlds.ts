@@ -53,7 +53,8 @@ function handle(data: ToWorld): void {
       step()
       break
     case 'act':
-      // Progress during a fast-forward depends on the machine, so schedule the action at the target time.
+      // During a fast-forward, schedule the action for its end, so that the result does not depend on the machine's
+      // speed.
       world?.plan({ atMs: Math.max(world.atMs, catchUpToMs), does: data.does, to: data.to })
       break
     case 'look':
