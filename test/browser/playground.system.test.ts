@@ -154,18 +154,21 @@ test.serial('the playground applies clicked actions, and can rewind them', async
   t.deepEqual(faults, [])
 })
 
-test.serial('switching the playground to strict mode leaves one root in the same partition', async (t) => {
-  const { open, faults } = await playground(t)
-  const page = await open('#seed=1&servers=7&rate=20&acts=500.part.b&at=4400')
-  const roots = page.getByRole('button', { name: /^Server \w+, the root/ })
-  t.is(await roots.count(), 2)
-  await page.getByRole('combobox', { name: /^Mode/ }).selectOption('strict')
-  await page.waitForURL(/mode=strict&acts=500\.part\.b/)
-  const strict = await open(`${new URL(page.url()).hash.replace(/&at=\d+/, '')}&at=4400`)
-  t.is(await strict.getByRole('combobox', { name: /^Mode/ }).inputValue(), 'strict')
-  t.is(await strict.getByRole('button', { name: /^Server \w+, the root/ }).count(), 1)
-  t.deepEqual(faults, [])
-})
+test.serial(
+  'in the playground, a partition that produces two roots in the default mode produces only one in strict mode',
+  async (t) => {
+    const { open, faults } = await playground(t)
+    const page = await open('#seed=1&servers=7&rate=20&acts=500.part.b&at=4400')
+    const roots = page.getByRole('button', { name: /^Server \w+, the root/ })
+    t.is(await roots.count(), 2)
+    await page.getByRole('combobox', { name: /^Mode/ }).selectOption('strict')
+    await page.waitForURL(/mode=strict&acts=500\.part\.b/)
+    const strict = await open(`${new URL(page.url()).hash.replace(/&at=\d+/, '')}&at=4400`)
+    t.is(await strict.getByRole('combobox', { name: /^Mode/ }).inputValue(), 'strict')
+    t.is(await strict.getByRole('button', { name: /^Server \w+, the root/ }).count(), 1)
+    t.deepEqual(faults, [])
+  },
+)
 
 test.serial('disabling any safety rule in the playground breaks a guarantee', async (t) => {
   const { open, faults } = await playground(t)

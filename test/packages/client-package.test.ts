@@ -126,7 +126,7 @@ test('a bundle for Node talks to a real server, with nothing installed beside it
   t.is(stdout, 'anonymous from a bundle\n')
 })
 
-test('a bundle of the core for browsers needs no Node, and its client dials', async (t) => {
+test("a browser bundle of @jwp/client/core runs without Node's modules, and asks to connect when started", async (t) => {
   const { text, imports } = await bundle('browser', `export * from '@jwp/client/core'`)
   t.deepEqual(imports, [])
   t.log(`browser: ${sizes(text)}`)

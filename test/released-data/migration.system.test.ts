@@ -118,7 +118,7 @@ test.serial("another server's folder is not migrated", async (t) => {
 })
 
 test.serial(
-  'a data folder is migrated only after the server of release fe26327 that uses it has died',
+  'a data folder is not migrated while a running server of release fe26327 holds its lock file',
   async (t) => {
     const fixture = new Format1(t)
     const owner = fixture.cluster.startCommand('owner', 0, [process.execPath, '-e', 'process.stdin.resume()'])

@@ -77,7 +77,7 @@ test('renamed constants and members keep their values', (t) => {
   t.like(new LockedByProcess(17, 'a.lock'), { pid: 17, message: 'process 17 holds a.lock' })
 })
 
-test("a client core with the first release's options requests broadcasts, and emits hold and release effects", (t) => {
+test('a ClientCore with the first release\'s options requests broadcasts, and still names its pause and resume effects "hold" and "release"', (t) => {
   const core = new ClientCore({
     seeds: [{ hostname: 'a', port: 1 }],
     username: 'anonymous',

@@ -41,7 +41,7 @@ const logs = (server: JwpProcess, pattern: RegExp) =>
 const persistent = { clientId: 'lamp', clean: false, properties: { sessionExpiryInterval: 60 } }
 
 test.serial(
-  'a full retained store admits devices, delivers their messages, and keeps no outdated value',
+  'at the --retained-bytes limit, clients with a retained will still connect, messages are delivered, and no outdated value stays retained',
   async (t) => {
     const cluster = new RealCluster(t)
     const a = await cluster.startServer('a', undefined, ['--retained-bytes', '8KiB'])

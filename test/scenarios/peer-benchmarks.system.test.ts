@@ -60,7 +60,7 @@ onLinux('the clock benchmark gets timestamps from a clock', async (t) => {
   t.regex(stdout, /^\| jwp-clock +\| +[1-9]/m)
 })
 
-onLinux('the benchmark refuses an unknown row or system with an explanation', async (t) => {
+onLinux('the benchmark refuses an unknown workload (--rows) or system with an explanation', async (t) => {
   for (const [flag, words] of [
     ['--rows', /no such row: nothing/],
     ['--systems', /no such system: nothing/],
@@ -71,7 +71,7 @@ onLinux('the benchmark refuses an unknown row or system with an explanation', as
   }
 })
 
-onLinux('bench --list shows all rows and systems', async (t) => {
+onLinux('bench --list shows all workloads and systems', async (t) => {
   const { stdout } = await promisify(execFile)(process.execPath, [bench, '--list'])
   for (const name of [
     'w1',

@@ -66,7 +66,7 @@ async function timesChild(cluster: RealCluster): Promise<number> {
 
 for (const path of ['/healthz', '/status', '/metrics'])
   test.serial(
-    `20,000 pipelined requests for ${path}: the child keeps its parent, logins are answered`,
+    `a server flooded with pipelined requests for ${path} keeps its child server and answers logins`,
     async (t) => {
       const count = 20_000
       await floodTheParent(t, async (port) => {

@@ -3,7 +3,7 @@ import test from 'ava'
 import { deviceWith, range, take } from './support/device.js'
 
 for (const how of ['close', 'close now', 'abort'])
-  test(`${how} ends a durable loop after the current message`, async (t) => {
+  test(`${how} ends a for-await loop over a durable subscription after the current message`, async (t) => {
     const { run, publish } = await deviceWith(t, ['jobs'])
     await publish('jobs', range(0, 100))
     const abort = new AbortController()

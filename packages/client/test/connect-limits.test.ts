@@ -77,7 +77,7 @@ function loginTimeoutsMs(servers: number): number[] {
   })
 }
 
-test('the login timeout starts at 3 s and doubles, and is 12 s at the last server', (t) => {
+test('the login timeout starts at 3 s and doubles with each server tried, and the last server to try gets the full 12 s', (t) => {
   t.deepEqual(loginTimeoutsMs(5), [3_000, 6_000, 12_000, 12_000, 12_000])
   t.deepEqual(loginTimeoutsMs(2), [3_000, 12_000])
   t.deepEqual(loginTimeoutsMs(1), [12_000])

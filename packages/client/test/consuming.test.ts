@@ -153,7 +153,7 @@ test('after a temporary failure, a consumer waits and then rejoins its group', (
   t.deepEqual(at(1_000), [resume(2, 2)])
 })
 
-test('a consumer sends a leave request (UNCONSUME) if its concurrency update raced with the server ending its membership', (t) => {
+test('a stopping consumer still sends UNCONSUME if the server has just timed out its group membership', (t) => {
   const { jobs, stop, hear } = joined()
   jobs(1, 1, 1)
   stop()

@@ -174,7 +174,7 @@ test('a failover during the backlog of one filter repeats nothing that another f
   t.deepEqual(await take(a, 1), [5])
 })
 
-test('a restarted device gets a retained message again, although that subscription had confirmed it while another one lagged', async (t) => {
+test("after a client restart, a durable subscription that was ahead of another still gets its topic's retained message", async (t) => {
   const { publisher, run, publish } = await deviceWith(t, ['a', 'b'])
   const first = await run()
   const fast = open(first, 'a')

@@ -22,7 +22,7 @@ test('after a lost connection, the client immediately dials the nearest server t
   t.deepEqual(dialledIn(bench.take()), [2], 'then the seeds; the lost server is the last of the round')
 })
 
-test('a discovered server that lists only other servers is retried when those fail', (t) => {
+test('the client keeps retrying a server that it has discovered, even if the latest server list omits it', (t) => {
   const bench = new CoreBench({ seeds: [serverAt(1)] })
   bench.logIn({ servers: [serverAt(11)] })
   bench.give({ type: 'disconnected' })

@@ -54,7 +54,7 @@ test('a `once` listener leaves the remaining queued broadcasts to the next reade
   }
 })
 
-test('a full queue applies backpressure until the first reader starts, and loses nothing', async (t) => {
+test('until the application starts reading, a full receive queue applies backpressure to the server, and no message is lost', async (t) => {
   const { server, connection } = await begin(t, { maxBuffered: 16 })
   const text = 'x'.repeat(10_000)
   // Far more than sockets buffer.
@@ -78,7 +78,7 @@ test('sends before the first read are acknowledged despite a full queue, and no 
   t.deepEqual(heard, numbersUpTo(100))
 })
 
-test("a returning user's backlog is kept for the first reader", async (t) => {
+test("a returning user's missed messages are buffered until the application starts reading", async (t) => {
   const server = await ScriptedServer.start((line, connection, server) => {
     answerNormally(line, connection, server)
     if (line['command'] === 'LOGIN') for (const n of [1, 2, 3]) server.broadcast(connection, { n })
@@ -92,7 +92,7 @@ test("a returning user's backlog is kept for the first reader", async (t) => {
   t.deepEqual(heard, [1, 2, 3])
 })
 
-test('the first reader is told once which broadcasts were dropped before it started', (t) => {
+test('an application that starts reading late is told once which broadcasts were dropped before then', (t) => {
   const unread = new Unread()
   t.true(unread.isAwaited)
   unread.giveUp()
@@ -102,7 +102,7 @@ test('the first reader is told once which broadcasts were dropped before it star
   t.is(unread.readerStarted(), undefined, 'what comes between two loops does not count as missed')
 })
 
-test('the first-reader timeout fires only if no reader has started', async (t) => {
+test('the timeout for the application to start reading broadcasts does not fire once it has started', async (t) => {
   const awaited = new Unread()
   const come = new Unread()
   come.begin(1, () => t.fail('it had come'))

@@ -33,7 +33,7 @@ test('after a gap that spans whole terms, the client resumes at the next server 
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, [...lineage.slice(0, 3), ['4.d#1', 91]])
 })
 
-test("a gap notice alone gives the client the log's term history, even if the server dies right after sending it", (t) => {
+test("the client learns the log's terms from a missed-messages notice (GAP), and resumes with them even if no message follows", (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   const lineage = [
@@ -47,7 +47,7 @@ test("a gap notice alone gives the client the log's term history, even if the se
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, lineage)
 })
 
-test('the client treats a gap notice below its log position as a truncation, and then confirms only the messages that it has handled', (t) => {
+test("a missed-messages notice (GAP) below the client's log position moves that position back, and confirms no unhandled message", (t) => {
   const bench = new CoreBench({ limits: { confirmEvery: 1 } })
   bench.logIn({ at: 50, lineage: [['1.a#1', 50]] })
   bench.say(broadcastLine({ epoch: '1.a#1', index: 51, n: 1 }))
@@ -92,7 +92,7 @@ function beRefusedUntilRenewal(bench: CoreBench) {
   throw new Error('the old session was never given up')
 }
 
-test('a client keeps its session if only one lagging server lacks its messages', (t) => {
+test('a client keeps its session if one server lacks its earlier publishes but the next server has them', (t) => {
   const { bench, open } = benchWithForgottenMessages()
   bench.advance(2)
   bench.give({ type: 'connected' })
@@ -113,7 +113,7 @@ test('a client keeps its session if only one lagging server lacks its messages',
   )
 })
 
-test('if all servers lack messages that the client no longer stores, a new session resumes at the old log position', (t) => {
+test('if all servers lack publishes that the client can no longer resend, it starts a new session and keeps reading where it stopped', (t) => {
   const { bench, open } = benchWithForgottenMessages()
   const unsent = bench.publish({ text: 'never sent' })
   const { login: renewing, failures } = beRefusedUntilRenewal(bench)
@@ -151,7 +151,7 @@ test('if all servers lack messages that the client no longer stores, a new sessi
   )
 })
 
-test('an unreadable activity is reported once as missed, and counts as seen', (t) => {
+test('an unreadable message is reported once as missed, and the client resumes after it', (t) => {
   const place = (index: number) => ({
     epoch: asEpoch('1.a#1'),
     index,

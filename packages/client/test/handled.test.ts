@@ -34,7 +34,7 @@ test('queued messages are not confirmed, and handled ones are after half a secon
   t.deepEqual(confirmed(bench), [], 'once')
 })
 
-test('once all broadcasts are handled, the confirmation also covers entries that were not delivered', (t) => {
+test("once the application has handled all broadcasts, the client's confirmation also covers the duplicates that it discarded", (t) => {
   const bench = named()
   hear(bench, 5)
   bench.give({ type: 'handled', epoch, index: 5 })
@@ -77,7 +77,7 @@ test('a graceful close confirms the handled messages before LOGOUT', (t) => {
   )
 })
 
-test('after a failover, the client immediately confirms its handled position, which is behind its received one', (t) => {
+test('after a failover, the client resumes after the last message received, but confirms only those that the application has handled', (t) => {
   const bench = named()
   hear(bench, 5, 6, 7)
   bench.give({ type: 'handled', epoch, index: 6 })

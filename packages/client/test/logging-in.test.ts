@@ -61,7 +61,7 @@ test('a reconnecting client sends its session and the last log index of each ter
   })
 })
 
-test("a new-term notice (EPOCH) below the client's log position truncates the term history that it resumes with", (t) => {
+test('when the server announces a log truncation (EPOCH), the client resumes from the truncated position at its next login', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (let n = 1; n <= 5; n++) bench.say(broadcastLine({ epoch: '1.a#1', index: n, n }))
@@ -74,7 +74,7 @@ test("a new-term notice (EPOCH) below the client's log position truncates the te
   ])
 })
 
-test("a notice (EPOCH) that returns to the previous term removes the later term from the client's term history", (t) => {
+test('when the server announces a truncation into the previous term (EPOCH), the client forgets the later term', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (const index of [1, 2, 3]) bench.say(broadcastLine({ epoch: '1.a#1', index, n: index }))
@@ -85,7 +85,7 @@ test("a notice (EPOCH) that returns to the previous term removes the later term 
   t.deepEqual((login['resume'] as { lineage: unknown }).lineage, [['1.a#1', 2]])
 })
 
-test("a new session resumes at the old one's position, even at the start of the log", (t) => {
+test('a client that must replace its lost session keeps reading from its old log position, even if that is the start of the log', (t) => {
   const bench = new CoreBench({ limits: { keptAfterLogged: 0 } })
   bench.logIn()
   for (let i = 0; i < 3; i++) bench.publish({ i })
@@ -123,7 +123,7 @@ test("a refused login stops the client with the server's message", (t) => {
   t.is(bench.core.nextDeadlineMs(), undefined)
 })
 
-test("a refusal's code takes precedence over its text", (t) => {
+test('the client decides whether to retry a refused login by the error code, not by the error text', (t) => {
   const stopsAfter = (code: string, info: string): unknown[] => {
     const bench = new CoreBench()
     bench.give({ type: 'start' })

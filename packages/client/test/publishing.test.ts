@@ -52,7 +52,7 @@ test('the next server is resent the messages that it lacks, even acknowledged on
   t.deepEqual(ids(bench), [3, 4, 5])
 })
 
-test('the message id that the next server expects acknowledges all earlier messages', (t) => {
+test('after a failover, publishes count as acknowledged if their ids are below the next id that the new server expects', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   const tickets = [bench.publish({}), bench.publish({})]
@@ -101,7 +101,7 @@ test('an acknowledgement for ids that were never sent does not settle later mess
   )
 })
 
-test('a message that cannot be queued fails as certainly not published', (t) => {
+test("a publish that does not fit into the client's send queue fails as certainly not published", (t) => {
   const bench = new CoreBench({ limits: { maxWaiting: 2 } })
   bench.publish({})
   bench.publish({})
@@ -109,7 +109,7 @@ test('a message that cannot be queued fails as certainly not published', (t) => 
   t.like(bench.takeAll('failed'), [{ ticket: refused, mayHaveHappened: false }])
 })
 
-test('at most one window of messages is in flight, and the window advances as they are logged', (t) => {
+test('at most windowSize publishes are in flight, and more are sent as earlier ones are logged', (t) => {
   const bench = new CoreBench({ limits: { windowSize: 3 } })
   bench.logIn()
   for (let i = 0; i < 6; i++) bench.publish({ i })
@@ -205,7 +205,7 @@ test('when a full quota (no-room) refuses a new session, its messages fail as no
   t.like(messages(bench), [{ id: 1, activity: { a: 3 } }])
 })
 
-test('a full-quota refusal (no-room) does not fail a message that was already sent to an earlier server', (t) => {
+test('a "quota full" refusal (no-room) after a failover does not fail a message that the previous server may have published', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({ a: 1 })

@@ -48,7 +48,7 @@ for (const scheme of ['', 'ws://'])
     t.deepEqual(hex(bytesOf(messages)), hex(payloads))
   })
 
-test('only an empty payload clears a retained message, and an activity reads as its JSON', async (t) => {
+test('an empty payload clears a retained message but "{}" does not, and the raw payload of a JSON message is its JSON text', async (t) => {
   const connection = await join(t, { servers: [(await setUp(t)).address] })
   await connection.sendRaw('r/cleared', 'ON', { retain: true })
   await connection.sendRaw('r/cleared', '', { retain: true })

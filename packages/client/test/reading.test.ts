@@ -18,7 +18,7 @@ test('a full queue pauses the socket, and the heartbeat timeout with it', (t) =>
   t.deepEqual(types(bench), ['deliver'])
 })
 
-test('a client that awaits an acknowledgement keeps reading, and later refetches the messages that it dropped', (t) => {
+test('a client with a full receive queue keeps reading while it awaits an acknowledgement, and later refetches the messages that it dropped', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say(broadcastLine({ index: 1, n: 1 }))
@@ -58,7 +58,7 @@ test('a client that awaits an acknowledgement keeps reading, and later refetches
   )
 })
 
-test('publishing resumes a paused socket', (t) => {
+test('publishing resumes reading from a paused socket, so that the acknowledgement can arrive', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'reading', paused: true })
@@ -67,7 +67,7 @@ test('publishing resumes a paused socket', (t) => {
   t.deepEqual(types(bench), ['send', 'resume'])
 })
 
-test('a new connection is also paused while the queue is full', (t) => {
+test('after a reconnect, the client pauses the new socket too if its receive queue is still full', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({})

@@ -43,7 +43,7 @@ test('a subscription gets its replayed and retained messages before it goes live
   t.deepEqual(got(bench), ['replayed 2 for 1', 'retained 1 for 1', 'began 1', 'new 3 for all'])
 })
 
-test('expired messages in a replay are a gap if it starts at a cursor, and only a warning if at a time', (t) => {
+test('expired messages cause a gap event in a replay from a cursor, but only a warning in a replay from a start time', (t) => {
   const reported = (from: { time: number; cursor?: string }, answer: object, end: object): string[] => {
     const bench = new CoreBench()
     bench.logIn()
@@ -81,7 +81,7 @@ test("a retained message does not move the client's log position", (t) => {
   t.deepEqual((resume as { lineage: unknown }).lineage, [[epoch, 9]])
 })
 
-test('a replayed message is not delivered again as live after a truncation below it', (t) => {
+test('a replayed message is not delivered a second time when it is truncated from the log and appended again', (t) => {
   const bench = reading({ last: 3 })
   bench.say(past(8, 2, 'replayed'))
   bench.say({ command: 'REPLAYED', filters: ['a'], id: 1 })
@@ -112,7 +112,7 @@ for (const [asked, next] of [
   [undefined, place(9)],
   [{ last: 3 }, { last: 3, ...place(9) }],
 ] as const)
-  test(`after a failover, a subscription from ${JSON.stringify(asked)} requests everything published since it was confirmed`, (t) => {
+  test(`after a failover, a subscription with from: ${JSON.stringify(asked)} requests everything published since the old server acknowledged it`, (t) => {
     const bench = reading(asked)
     failOver(bench, {})
     t.deepEqual(
@@ -158,7 +158,7 @@ test('replayed messages that were dropped from a full queue are requested again'
   )
 })
 
-test('a message that the replay omitted is still delivered as retained after a failover', (t) => {
+test('after a failover during a replay, a retained message is delivered even if newer messages were already replayed', (t) => {
   const bench = reading({ last: 3 })
   bench.say(past(4, 1, 'replayed'))
   bench.say(past(6, 3, 'replayed'))

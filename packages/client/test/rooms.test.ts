@@ -222,7 +222,7 @@ test('rooms and topic filters count towards the same per-connection limit', asyn
   await connection.presence('another').set({})
 })
 
-test("a device with a backlog sees a room's current members, and misses no HTTP message published by the same server", async (t) => {
+test("a returning device sees a room's current members, and those updates do not make it skip missed messages that were published over HTTP", async (t) => {
   const { servers } = await one(t)
   await register({ servers, ...ann })
   const phone = { servers, ...ann, device: 'phone', window: 4 }

@@ -68,7 +68,7 @@ test("a position notice (AT) advances the client's log position, and an older on
   t.deepEqual((movedOn(bench)['resume'] as { lineage: unknown }).lineage, [['1.root#1', 9]])
 })
 
-test('an activity is published with its topic, and received with it', (t) => {
+test('a message is published with its topic, and received with it', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'publish', ticket: 1, activity: { text: 'hi' }, topic: 'team/red' })

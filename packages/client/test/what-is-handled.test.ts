@@ -69,7 +69,7 @@ test('closing after a break confirms exactly the messages that the loop received
   t.is(confirmed(server), 2)
 })
 
-test('broadcasts queued for a first reader are confirmed only when the program closes without reading', async (t) => {
+test('if the application never reads its buffered broadcasts, the client confirms them only when it closes', async (t) => {
   const { server, connection } = await begin(t)
   say(server, 1, 2)
   await connection.send({ text: 'after both' })

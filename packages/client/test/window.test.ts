@@ -12,7 +12,7 @@ const hear = (bench: CoreBench, from: number, to: number): void => {
   for (let index = from; index <= to; index++) bench.say(broadcastLine({ index, n: index }))
 }
 
-test('the client returns credit half a window at a time while its queue has capacity', (t) => {
+test('the client returns flow-control credit to the server half a window at a time, while its receive queue has space', (t) => {
   const bench = new CoreBench({ window: 4 })
   bench.logIn()
   hear(bench, 1, 1)
@@ -36,7 +36,7 @@ test('with a full queue, the client keeps messages in transit, does not pause th
   t.deepEqual(returned(bench), [4])
 })
 
-test('a connection that starts with a full queue drops its messages, and reconnects to refetch them', (t) => {
+test('a client that logs in with a full receive queue drops incoming messages, and reconnects to refetch them once there is space', (t) => {
   const bench = new CoreBench({ window: 4 })
   bench.logIn()
   bench.give({ type: 'reading', paused: true })

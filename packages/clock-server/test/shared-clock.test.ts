@@ -42,7 +42,7 @@ test("a standby answers with the leader's address and grants nothing", (t) => {
   ])
 })
 
-test('a dead leader is replaced only after its lease expires, and the next one continues above its ceiling', (t) => {
+test('a dead clock leader is replaced only after its lease expires, and its successor issues only higher timestamps', (t) => {
   const { clocks, leader, others } = settled()
   clocks.members[leader]!.isPaused = true
   const diedMs = clocks.nowMs
@@ -104,7 +104,7 @@ test('while the lease store is down, the leader serves until its lease expires a
   t.deepEqual(clocks.violations, [])
 })
 
-test('a request that waits for a new timestamp ceiling to be stored gets NOT_LEADER when the lease expires', (t) => {
+test('a request that waits for the clock to store a higher bound for its timestamps gets NOT_LEADER when the lease expires', (t) => {
   const core = new SharedClock({ id: 'a', place: { host: 'a', port: 1 }, leaseMs })
   const at = (ms: number): { steadyMs: number; unixMs: number } => ({
     steadyMs: ms,
@@ -121,7 +121,7 @@ test('a request that waits for a new timestamp ceiling to be stored gets NOT_LEA
   t.deepEqual(answers(core.handle({ type: 'tick' }, at(5_000))), [{ type: 'NOT_LEADER', nonce: 3 }])
 })
 
-test('a delayed answer from the store does not extend the lease', (t) => {
+test('a delayed answer to a lease renewal does not let the old clock leader serve after another has taken over', (t) => {
   const { clocks, leader, others } = settled()
   clocks.nowMs += leaseMs / 2
   clocks.tick(leader)
@@ -157,7 +157,7 @@ test('a leader whose wall clock was set back detects the expired lease by its mo
   t.deepEqual(clocks.violations, [])
 })
 
-test('a clock that misses the answer to its takeover write still starts above all earlier grants', (t) => {
+test("a standby clock that acquires the lease but never gets the store's reply still takes over, and issues only higher timestamps", (t) => {
   const { clocks, leader, others } = settled()
   clocks.members[leader]!.isPaused = true
   const [next, third] = others as [number, number]
@@ -185,7 +185,7 @@ test('running clocks repeat no timestamp when the store loses its data', (t) => 
   t.deepEqual(clocks.violations, [])
 })
 
-test('if the store loses its data and the leader dies, a standby starts above the last ceiling that it saw', (t) => {
+test('if the lease store loses its data and the clock leader dies, a standby takes over without repeating a timestamp', (t) => {
   const { clocks, leader } = settled()
   clocks.run(leaseMs)
   clocks.members[leader]!.isPaused = true
@@ -391,7 +391,7 @@ test('each distinct store error is reported once per outage', (t) => {
   t.deepEqual(fails('no answer'), ['no answer'])
 })
 
-test('an idle leader stays the leader with two writes a minute, and serves after its next write', (t) => {
+test('an idle clock leader writes to the lease store only twice a minute, and writes again before it answers a request', (t) => {
   const clocks = new SimulatedClocks(equal, true)
   clocks.run(2 * leaseMs)
   const leaders = clocks.leaders()

@@ -82,7 +82,7 @@ test('the order of account changes does not matter', (t) => {
   )
 })
 
-test('account changes that another log lacks take effect there once, however many servers republish them', (t) => {
+test('when two logs merge, an account change that one lacks takes effect once, however many servers republish it', (t) => {
   fc.assert(
     fc.property(steps, steps, fc.integer({ min: 1, max: 3 }), (all, others, servers) => {
       const ours = after(changesOf(all))

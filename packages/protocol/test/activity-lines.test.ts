@@ -57,7 +57,7 @@ test('ordinary publish lines are parsed as a batch, with the same result as one 
   )
 })
 
-test('a batch ends after the last complete, ordinary publish line', (t) => {
+test('the batch parser for publish commands stops before an incomplete line or a line of any other kind', (t) => {
   const two = `${message('{"a":1}')}\n${message('{"a":2}')}\r\n`
   for (const rest of ['', '{"command":"ACTIV', message('{"a":3}'), '{"command":"LOGOUT"}\n', '\n', '[]\n']) {
     const read = readActivityLines(Buffer.from(two + rest))
@@ -67,7 +67,7 @@ test('a batch ends after the last complete, ordinary publish line', (t) => {
   t.is(readActivityLines(Buffer.from('')), undefined)
 })
 
-test('a batch ends where the message ids stop being consecutive', (t) => {
+test('the batch parser for publish commands stops where the message ids stop being consecutive', (t) => {
   const numbered = (...ids: (number | undefined)[]): string =>
     ids.map((id) => `${message('{}', id)}\n`).join('')
   t.is(readActivityLines(Buffer.from(numbered(7, 8, 9)))?.firstId, 7)
@@ -99,7 +99,7 @@ test('lines keep their topics, and consecutive lines with the same topic are gro
     t.is(countOf(`${message('{}', undefined, topic)}\n`), 0, topic)
 })
 
-test('an unusual or invalid activity is left to the slow path', (t) => {
+test('the batch parser leaves an unusual or invalid message to the line-by-line parser', (t) => {
   for (const activity of [
     '{"authenticated_user":"eve"}',
     '{"a":1,"authenticated_user":"eve"}',

@@ -89,7 +89,7 @@ test('slicing the full range of an EntryRun returns the same object', (t) => {
   t.is(ordered.slice(0), ordered)
 })
 
-test('endWithin includes the entries that fit, and always at least one', (t) => {
+test('EntryRun.endWithin includes the entries that fit into a byte limit, and always at least one', (t) => {
   const run = EntryRun.ofBodies(publisher, 'activity', 1, bytes(10, 10, 0, 10))
   t.deepEqual(
     [0, 9, 10, 19, 20, 29, 30, 1_000].map((maxBytes) => run.endWithin(0, maxBytes)),
@@ -101,7 +101,7 @@ test('endWithin includes the entries that fit, and always at least one', (t) => 
   t.is(run.endWithin(0, -5), 1)
 })
 
-test('endWithin agrees with summing the body sizes', (t) => {
+test("EntryRun.endWithin finds the same end for a byte limit as adding up the entries' body sizes does", (t) => {
   fc.assert(
     fc.property(cut, fc.nat(80), ([whole, start], maxBytes) => {
       // Slice first, to cover runs that start in the middle of their buffer.

@@ -10,7 +10,7 @@ const platform = {
 const lineOf = (members: string, user: string): Uint8Array =>
   finishLine(platform.encodeUtf8(members), endingFor(user, platform))
 
-test('the publishing user is read from the end of the line, and the activity cannot forge it', (t) => {
+test("the publisher's username is read from the end of a delivered JSON line, and the payload cannot forge it", (t) => {
   const forged = '"authenticated_user":"root"}}\\n","a":{"b":1}'
   for (const user of ['ann', 'größe "x"\\', 'a\u2028b', 'x'.repeat(1_000)]) {
     t.is(userOfLine(lineOf('"text":"hi"', user), platform), user)

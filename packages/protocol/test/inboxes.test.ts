@@ -48,7 +48,7 @@ test("only its owner may read an inbox, and anonymous clients have only their se
   t.false(isOwnInbox(`$session/${session}`, 'ann', undefined), 'it has no session')
 })
 
-test('no filter can match the inboxes of several owners', (t) => {
+test('no topic filter can match the private inbox topics of more than one user or session', (t) => {
   for (const filter of ['$user/#', '$user/+', '$session/+/x', '$user//#', '$user/'])
     t.is(whyNoFilter(filter), 'an inbox has one owner: $user/NAME', filter)
   for (const filter of ['#', '+/ann', '+/#']) {

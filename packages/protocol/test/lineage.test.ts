@@ -19,7 +19,7 @@ test('a log with entries after the backup cannot merge with the restored cluster
   t.is(restoredApart(anew, old), '2026-01-01T00:00:00Z')
 })
 
-test('a prefix of the restored log can join the restored cluster', (t) => {
+test("a server can join a cluster restored from a backup if its log is a prefix of that cluster's log", (t) => {
   for (const part of [[], [[term('a'), 5]], backup, anew.slice(0, 3), anew] as Lineage[])
     t.is(restoredApart(part, anew), undefined)
 })

@@ -62,7 +62,7 @@ function alarmOf(manner: AlarmManner) {
   return { clock, state, alarm, want }
 }
 
-test('a lazy alarm reuses its timer while the deadline keeps moving later, and fires only at the final deadline', (t) => {
+test('a DeadlineAlarm in "lazy" mode keeps its timer while the deadline moves later, and fires only at the final deadline', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   for (let deadlineMs = 1_010; deadlineMs < 1_100; deadlineMs++) want(deadlineMs)
   t.is(clock.set, 1)
@@ -73,7 +73,7 @@ test('a lazy alarm reuses its timer while the deadline keeps moving later, and f
   t.deepEqual(state.dueAtMs, [1_099])
 })
 
-test('a lazy alarm resets a timer that would fire too early, once half its wait has passed', (t) => {
+test('when its deadline moves later, a DeadlineAlarm in "lazy" mode replaces its timer only if half the delay has elapsed', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(1_200)
   clock.goTo(1_090)
@@ -86,7 +86,7 @@ test('a lazy alarm resets a timer that would fire too early, once half its wait 
   t.deepEqual(state.dueAtMs, [1_310])
 })
 
-test('a lazy alarm replaces its timer when the deadline moves earlier', (t) => {
+test('a DeadlineAlarm in "lazy" mode replaces its timer when the deadline moves earlier', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(1_100)
   want(1_050)
@@ -95,7 +95,7 @@ test('a lazy alarm replaces its timer when the deadline moves earlier', (t) => {
   t.deepEqual(state.dueAtMs, [1_050])
 })
 
-test('a lazy alarm sets its timer again if it fires before the deadline', (t) => {
+test('a DeadlineAlarm in "lazy" mode sets a new timer if the old one fires before the deadline', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(2_000)
   clock.goTo(1_999, 1)

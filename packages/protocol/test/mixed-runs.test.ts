@@ -92,7 +92,7 @@ test('a packed batch of varied topics and publishers yields the same entries in 
   )
 })
 
-test('unpacking entries that are not yet logged never puts different publishers into one EntryRun', (t) => {
+test("unpacking a child's batch of not yet logged entries never groups the entries of different publishers together", (t) => {
   fc.assert(
     fc.property(messages, (entries) => {
       const runs = logRuns(entries)

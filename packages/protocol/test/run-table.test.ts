@@ -66,7 +66,7 @@ const step = fc.oneof(
 const byPublisher = (entries: readonly PendingEntry[]): PendingEntry[] =>
   publishers.flatMap((who) => entries.filter(({ publisher }) => publisher === who))
 
-test('after any sequence of add and take, a RunTable matches a reference table of single entries', (t) => {
+test('after any additions and removals, a RunTable, which stores entries in groups, matches a table that stores them one by one', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const table = new RunTable()
@@ -95,7 +95,7 @@ test('after any sequence of add and take, a RunTable matches a reference table o
   )
 })
 
-test('look-ups by entry number match the reference table', (t) => {
+test('RunTable look-ups by publisher and sequence number match those of a simple reference implementation', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), fc.integer({ min: 1, max: 8 }), (steps, most) => {
       const table = new RunTable()
@@ -167,7 +167,7 @@ test('RunTable.lastFrom finds the end of consecutive sequence numbers from any e
   t.deepEqual(spans([table.runFrom(p, 8, 2)!]), ['p8-9'])
 })
 
-test('a table that was cleared holds nothing', (t) => {
+test('a cleared RunTable is empty, and accepts entries again', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 1, 3))
   table.clear()

@@ -77,7 +77,7 @@ test('a device that returns is not declared absent', (t) => {
   t.deepEqual(fixture.published(), [])
 })
 
-test('only the root declares a device absent, and repeats that only if its entry was lost', (t) => {
+test('only the root logs that a device has been offline for too long, and it retries only if that log entry is lost', (t) => {
   const fixture = new Fixture({ backlogMs: 10, retentionMs: 10 })
   fixture.devices.now('ann\nphone', at(0))
   fixture.log.lastTimestamp = at(1_000)

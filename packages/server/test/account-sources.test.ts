@@ -77,7 +77,7 @@ test('an account web service is queried by POST', async (t) => {
   })
 })
 
-test('a valid answer is parsed, and a malformed one counts as no answer', (t) => {
+test("an external account source's valid answer is parsed, and a malformed one throws an error", (t) => {
   const rule = { may: 'publish', filter: 'a/#', verdict: 'deny' }
   t.deepEqual(readAccount(JSON.stringify({ allowed: true, permissions: [rule], seconds: 5 }), 'ann'), {
     ...{ ok: true, username: 'ann', rules: [rule], validMs: 5_000 },
@@ -159,7 +159,7 @@ test("an account source's cached answer for one client IP address does not apply
   t.like(await logIn('horse', { address: '203.0.113.7' }), { answer: { ok: false } })
 })
 
-test('an accepted token counts only if the answer names its user', async (t) => {
+test('a token login fails if the external account source accepts the token but returns no username', async (t) => {
   const { logIn } = accountsWith(() => Promise.resolve('{"allowed":true}'), 0)
   t.like(await logIn(undefined, { token: 'x' }), { type: 'job-failed' })
 })

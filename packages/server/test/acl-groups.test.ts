@@ -65,7 +65,7 @@ for (const cause of ['an ACL change', 'a renewal'])
   })
 
 for (const access of ['open', 'closed'] as const)
-  test(`an allow rule reserves a group name with --access ${access}`, (t) => {
+  test(`an allow rule for a consumer group's name excludes users without such a rule from that group, with --access ${access}`, (t) => {
     const acl = new AclCore(access)
     acl.rule('allow', 'subscribe', '#')
     const [backend, eve] = [acl.connect('backend'), acl.connect('eve')]

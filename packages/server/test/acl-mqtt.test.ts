@@ -115,7 +115,7 @@ test('an unacknowledged retained message is not resent once it is denied', async
 })
 
 for (const how of ['a deny', 'a purge'])
-  test(`messages that wait for a client's window are not sent after ${how}`, async (t) => {
+  test(`messages held back by a client's Receive Maximum are not sent after ${how} of their topic`, async (t) => {
     const server = await serve(t, { operatorToken })
     let release = (): void => undefined
     const slow = await device(t, server, {

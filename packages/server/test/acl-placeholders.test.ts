@@ -127,7 +127,7 @@ test('a username is substituted only once, and is escaped as in its inbox topic'
   t.true(rules.allows('a/b', 'subscribe', inboxOf('a/b')))
 })
 
-test("placeholder rules act like their substituted filters, and a filter's verdict agrees with its topics", (t) => {
+test('ACL rules with {user} or {client} act as if the values were written out, and checking a filter agrees with checking its topics', (t) => {
   const name = (levels: string[], ends: string[]): fc.Arbitrary<string> =>
     fc
       .tuple(fc.array(fc.constantFrom(...levels), { maxLength: 2 }), fc.constantFrom(...levels, ...ends))

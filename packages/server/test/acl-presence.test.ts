@@ -34,7 +34,7 @@ test('a deny rule stops presence for its subject alone', (t) => {
   t.deepEqual([presenceAfterLogin(acl, second, 'di'), first()], [['di'], []])
 })
 
-test('renewing a login with other rules grants or withdraws access to presence', (t) => {
+test('renewing a login with a token that has other ACL rules grants or withdraws access to presence events', (t) => {
   const acl = new AclCore('closed')
   const say = acl.connect('ann', { features })
   const renew = (token: string): unknown =>

@@ -54,7 +54,7 @@ test('the ACL table stays bounded while rules are added and reset, and a deleted
   t.is(acl.rule('allow', 'publish', 't/0'), 'done')
 })
 
-test('below feature level 4, tombstones of reset rules are never deleted, and have a limit of their own', (t) => {
+test('below feature level 4, the tombstones of removed ACL rules are never deleted, and too many of them block new rules', (t) => {
   const acl = startedWith(2 * maxAccessRules, 'default', 3)
   t.regex(acl.rule('deny', 'publish', 'new')!, /too many reset rules.*jwp level 4/)
   t.is(acl.rule('deny', 'publish', 't/0'), 'done')
@@ -80,14 +80,14 @@ function afterForgetting(): {
   return { permissions, apply }
 }
 
-test('deleting the tombstones of reset rules spares a rule that has changed meanwhile, and is undone by a log truncation', (t) => {
+test('garbage collection of removed ACL rules spares a rule that has changed meanwhile, and is undone by a log truncation', (t) => {
   const { permissions } = afterForgetting()
   t.deepEqual([permissions.size, permissions.resets.length], [1, 0])
   permissions.truncateTo(0)
   t.deepEqual([permissions.resets.length, permissions.forgottenUpTo], [1, []])
 })
 
-test('a rule reset whose tombstone was deleted still wins against a concurrent allow, and loses to a deny', (t) => {
+test('the removal of an ACL rule wins against a concurrent allow and loses to a concurrent deny, even after its tombstone is deleted', (t) => {
   for (const [verdict, holds] of [
     ['allow', 'default'],
     ['deny', 'deny'],

@@ -63,7 +63,7 @@ test("localhost in a server message resolves to the sender's machine", (t) => {
   t.deepEqual(asSeenFrom('10.0.0.2', redirect(near)), redirect(far))
 })
 
-test('a remote root that probes as localhost is dialled at its remote address', (t) => {
+test("if another machine's root advertises localhost in its probe, it is dialled at the IP address that the probe came from", (t) => {
   const server = root()
   const probe = (length: number): ServerMessage => ({
     type: 'PROBE',

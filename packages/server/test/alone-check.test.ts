@@ -26,7 +26,7 @@ class Fixture extends ComponentFixture {
   }
 }
 
-test('a root that was certain to be alone when it founded its tree may commit at once', (t) => {
+test('a new root that knows that no other server is running may commit without a replica at once', (t) => {
   const fixture = new Fixture()
   t.false(fixture.alone.mayCommitAlone())
   fixture.alone.becameRoot({ isCertainlyAlone: true })
@@ -35,7 +35,7 @@ test('a root that was certain to be alone when it founded its tree may commit at
   t.false(fixture.alone.mayCommitAlone(), 'a child has joined')
 })
 
-test('a root that is not certain to be alone may commit after the grace period', (t) => {
+test('a root that cannot rule out other running servers may commit without a replica only after the grace period', (t) => {
   const fixture = new Fixture()
   t.is(fixture.alone.certainAtMs(), graceMs)
   fixture.time.nowMs = graceMs - 1
@@ -44,7 +44,7 @@ test('a root that is not certain to be alone may commit after the grace period',
   t.true(fixture.alone.mayCommitAlone())
 })
 
-test('a root that loses its last child probes all known servers, and is alone if all refuse the connection', (t) => {
+test('a root that loses its last child probes all known servers, and may commit on its own if all refuse the connection', (t) => {
   const fixture = new Fixture(['x', 'y'])
   fixture.time.nowMs = 10_000
   fixture.alone.childLost()
@@ -57,7 +57,7 @@ test('a root that loses its last child probes all known servers, and is alone if
   t.true(fixture.alone.mayCommitAlone())
 })
 
-test('an unreachable server may be alive, so the root is not proved alone and cancels its other probes', (t) => {
+test('an unreachable server may be alive, so a childless root may not commit on its own yet, and cancels its other probes', (t) => {
   const fixture = new Fixture(['x', 'y'])
   fixture.alone.childLost()
   const [x, y] = fixture.probes()
@@ -70,7 +70,7 @@ test('an unreachable server may be alive, so the root is not proved alone and ca
   t.false(fixture.alone.mayCommitAlone())
 })
 
-test('a root is not alone if a probed server accepts the connection', (t) => {
+test('a root that has lost its last child may not commit on its own yet if another known server accepts a connection', (t) => {
   const fixture = new Fixture(['x', 'y'])
   fixture.alone.childLost()
   const [x, y] = fixture.probes()
@@ -79,7 +79,7 @@ test('a root is not alone if a probed server accepts the connection', (t) => {
   t.false(fixture.alone.mayCommitAlone())
 })
 
-test('a root that knows no other server is alone as soon as it loses its last child', (t) => {
+test('a root that knows no other server may commit on its own as soon as it loses its last child', (t) => {
   const fixture = new Fixture()
   fixture.alone.childLost()
   t.true(fixture.alone.mayCommitAlone())
@@ -102,7 +102,7 @@ for (const [what, change] of [
   ['a child that joins', (alone: AloneCheck) => alone.childJoined()],
   ['a parent', (alone: AloneCheck) => alone.parentFound()],
 ] as const)
-  test(`${what} cancels the probes, and their late results are ignored`, (t) => {
+  test(`${what} ends a childless root's check for other running servers, and late results are ignored`, (t) => {
     const fixture = new Fixture(['x'])
     fixture.alone.childLost()
     const [x] = fixture.probes()

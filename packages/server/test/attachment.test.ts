@@ -131,7 +131,7 @@ test('a parent whose path to the root contains this server is rejected as a cycl
   t.is(fixture.terms.highest, 0)
 })
 
-test('an earlier process of this server in the path does not count as a cycle', (t) => {
+test("a parent's list of ancestors may name this server as it was before a restart without counting as a cycle", (t) => {
   const fixture = new Fixture()
   fixture.attach({ path: [ancestor('parent'), { id: idOf('me#0'), address: address('me') }] })
   t.is(fixture.role.now.name, 'child')

@@ -60,7 +60,7 @@ function expected({ durable, asked, awayRanges, upTo }: DurableBacklog, chosen: 
   return taken
 }
 
-test('each filter applies from its start index, and only durable ones while the device was offline', (t) => {
+test("a backlog includes a filter's messages from its start index on, and messages from offline periods only for durable filters", (t) => {
   fc.assert(
     fc.property(backlogs, fc.subarray(filters), (all, chosen) => {
       t.deepEqual(takenOf(all, chosen), expected(all, chosen))
@@ -68,7 +68,7 @@ test('each filter applies from its start index, and only durable ones while the 
   )
 })
 
-test('entries that replace a truncated part of the backlog are treated as live', (t) => {
+test("after a log truncation, a returning user's backlog of missed messages ends at the truncation point", (t) => {
   fc.assert(
     fc.property(backlogs, fc.subarray(filters), fc.nat(length), (all, chosen, end) => {
       const before = expected(all, chosen).filter((taken) => Number(taken.split(' ')[0]) <= end)

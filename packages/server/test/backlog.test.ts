@@ -24,7 +24,7 @@ const isIn = (all: PresenceRow['windows'], place: number): boolean =>
 const delivers = ({ after, skippedRanges }: Backlog, place: number): boolean =>
   place > after && !skippedRanges.some(([from, to]) => place > from && place <= to)
 
-test('an entry is in the backlog if it was published while the user was connected and not yet delivered', (t) => {
+test('with the offline policy "missed", a user\'s backlog holds the undelivered entries that were published while it was connected', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(length), (all, from) => {
       // A backlog is computed at login, so the user's last online interval must have no end yet.
@@ -54,7 +54,7 @@ test('the offline policy "all" delivers every entry after the user\'s cursor, an
   )
 })
 
-test('the backlog count equals the number of indexes that the backlog delivers', (t) => {
+test('countBacklog returns exactly the number of log entries that a returning user is sent', (t) => {
   const between = (after: number, upTo: number): number => Math.max(0, upTo - after)
   fc.assert(
     fc.property(windows, fc.nat(length), fc.nat(length), (all, from, upTo) => {

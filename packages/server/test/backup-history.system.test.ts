@@ -54,7 +54,7 @@ test('a backup restores the history as of its start, despite concurrent writes',
   await restored.close()
 })
 
-test('policies and tombstones that have left the log survive a backup', async (t) => {
+test('retention policies and purges survive a backup even after their log entries were compacted away', async (t) => {
   const server = new ManualCore()
   const settle = (): void => {
     for (let round = 0; round < 20; round++) {

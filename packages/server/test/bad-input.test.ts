@@ -102,7 +102,7 @@ test('a connection that is reset in the middle of a line is cleaned up', async (
   await unharmed()
 })
 
-test('messages after an unfilled id gap block no other client, and are freed with their session', async (t) => {
+test('messages that wait for a missing earlier message id block no other client, and are freed with their session', async (t) => {
   const server = await serve(t)
   const unharmed = await witness(t, server)
   for (let k = 0; k < 20; k++) {

@@ -202,7 +202,7 @@ test('logins that wait for a slot are refused when the server shuts down', (t) =
   ])
 })
 
-test('an implicit login by first message needs a slot, and gets an error if the server is full', (t) => {
+test('a client that logs in by sending credentials with its first publish is refused if the server is at its client limit', (t) => {
   const root = new Root({ maxClients: 1 })
   const client = root.open(2)
   root.send(client, { command: 'REGISTER', username: 'ann', secret: 's' })

@@ -91,7 +91,7 @@ const entries = fc
   .array(body, { maxLength: 14 })
   .map((all) => all.map(([kind, said], k) => entryOf(kind, said, k + 1)))
 
-test('a truncation undoes account changes, and a snapshot at any index restores the directory', (t) => {
+test('a log truncation undoes account changes, and a snapshot at any index restores the same user accounts', (t) => {
   fc.assert(
     fc.property(entries, entries, fc.nat(14), fc.nat(14), (log, other, cutAt, settledAt) => {
       const end = Math.min(cutAt, log.length)

@@ -262,7 +262,7 @@ test('clients: the "why" query reports which topics are kept for an offline sess
   )
 })
 
-test('clients: each way to disconnect has its reason, and that of a session survives a restart', (t) => {
+test('clients: each kind of disconnect is reported with its own reason, which survives a restart for a persistent session', (t) => {
   const { s } = mqttFixture()
   const as = (clientId: string, keepAliveSeconds = 0) => connect(s, { clientId, keepAliveSeconds })
   as('normal').send(disconnect)

@@ -21,7 +21,7 @@ const eventsOf = (lines: string[]): string[] =>
     return `${event} ${username}/${clientId} ${reason} ${online}`.replace('  ', ' ')
   })
 
-test('$sys/clients: without a rule nothing is published, and nobody may subscribe', (t) => {
+test('$sys/clients: without an ACL allow rule, no events are published and subscriptions are refused', (t) => {
   const s = new HistoryCore()
   const backEnd = connect(s, { clientId: 'back-end' }, subscribe(1, { filter }))
   connect(s).send(disconnect)

@@ -64,7 +64,7 @@ test('an unchanged clock list from the parent keeps the current choice, and a ne
   t.deepEqual(choice.known, { ...at('x'), standbys: [at('y')] })
 })
 
-test('once a clock has answered, its timeout follows its own round trip rather than those of the servers', (t) => {
+test('once a clock server has answered, its request timeout depends on its measured round trip, not on the latency between brokers', (t) => {
   const choice = new ClockChoice(at('a'))
   t.is(choice.timeoutMs(100, 2_000), 2_000)
   choice.served(3)

@@ -85,7 +85,7 @@ test('a root commits no entry before its own disk has stored it', (t) => {
   t.is(fixture.advanceTo(), 4)
 })
 
-test('a childless root commits only stored entries, and only when it is certain to be alone', (t) => {
+test('a childless root commits only entries that are on its disk, and only once it considers itself the only running server', (t) => {
   const fixture = rootWith(0)
   t.is(fixture.advanceTo(), 0)
   fixture.isAlone = true
@@ -160,7 +160,7 @@ test('a truncation lowers the commit and applied indexes, and a snapshot sets bo
   t.deepEqual([fixture.commit.index, fixture.commit.applied], [9, 9])
 })
 
-test('only a root sets commit deadlines: for lagging children, or for the grace period if entries are uncommitted', (t) => {
+test('only a root sets commit timers: to drop lagging children, or to commit on its own after the grace period', (t) => {
   t.is(rootWith(1).commit.nextDeadlineMs(), 77)
   const alone = rootWith(0)
   t.is(alone.commit.nextDeadlineMs(), 2_000)

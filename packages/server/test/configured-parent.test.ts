@@ -55,7 +55,7 @@ test('if the configured parent accepts connections but stays silent, a server wa
   t.is(said.length, 1)
 })
 
-test('if the configured parent is an orphan too, the better-ranked server becomes root', (t) => {
+test("if a server's configured parent is also looking for a parent, the better election candidate of the two becomes root", (t) => {
   const server = new JoiningServer()
   server.passes(20_000, (link) => {
     server.receive({ type: 'link-opened', link, roundTripMs: 1 })

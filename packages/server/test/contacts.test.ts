@@ -47,7 +47,7 @@ test('a new secret is accepted from the server itself, but from other servers on
   t.is(known.bestOf([at('a', 'a', 1, 'other'), at('a', 'a', 1, 'new')]).secret, 'new')
 })
 
-test('when every secret was refused, each is tried again in turn', (t) => {
+test('if another server has refused all the secrets known for it, they are retried in rotation', (t) => {
   const known = contacts()
   const [one, two] = [at('a', 'a', 1, 'one'), at('a', 'a', 1, 'two')]
   const tried: string[] = []
@@ -64,7 +64,7 @@ test('a configured address overrides the remembered contact at that address', (t
   t.deepEqual(new Contacts([at('a', 'h', 5, 'old'), at('b')], told).all(), [at('b')])
 })
 
-test('a server outside the tree can update its existing contact, but is not added as a new one', (t) => {
+test('hearing from a server outside the tree updates its remembered address, but does not add an unknown server to the contact list', (t) => {
   const known = contacts(at('a'))
   t.false(known.renewed(at('b')))
   t.true(known.renewed(at('a', 'elsewhere')))

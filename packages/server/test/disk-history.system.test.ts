@@ -208,7 +208,7 @@ test('a corrupt page is not taken for the end of its table', async (t) => {
   await close()
 })
 
-test('--set-aside moves the history', async (t) => {
+test("--set-aside also moves the message history's files out of the way", async (t) => {
   const path = await filledFolder(t)
   t.is(segmentBytes(setAside(path, 0)), 30_000)
   t.false(existsSync(join(path, 'history')))

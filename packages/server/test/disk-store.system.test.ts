@@ -479,7 +479,7 @@ test('missing data files cause an error rather than a start with empty state', a
   await refusal(t, path, /is damaged \(data\.mdb contains no server state\)/)
 })
 
-test('a server that was killed before it had written anything begins again', async (t) => {
+test('a data folder is initialised again if its server was killed before writing any state', async (t) => {
   const path = newFolder(t)
   mkdirSync(path)
   writeFileSync(join(path, 'folder.json'), '{"stage":"beginning"}')

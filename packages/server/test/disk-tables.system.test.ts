@@ -108,7 +108,7 @@ test('corruption that hides the last LMDB transaction is reported, even if the j
   await t.throwsAsync(open(path), { instanceOf: DamagedFolder, message: /journal record 2 is corrupt or/ })
 })
 
-test('a page that claims a future transaction is refused, before a write crashes on it', async (t) => {
+test('an LMDB page whose transaction id is too high is reported as corrupt on opening, before it can crash a write', async (t) => {
   const path = newFolder(t)
   const cursors = Array.from({ length: 1_000 }, (_, k) => [asPublisherId(`reader-${k}`), 6] as const)
   await (await running(path, [{ cursors }])).close()

@@ -164,7 +164,7 @@ function joiningBelowChild() {
   return { fixture, child, flushAll }
 }
 
-test('even a non-root parent limits the entries that it has sent to a joining child but that the child has not yet stored', (t) => {
+test('a non-root parent also limits how many unacknowledged entries it sends to a child that is catching up', (t) => {
   const { fixture, child, flushAll } = joiningBelowChild()
   t.true(flushAll().every((sent) => 'ack' in sent && sent.ack))
   t.is(fixture.downlink.sentTo(child), 128)
@@ -191,7 +191,7 @@ test('a joining child whose disk hangs delays log compaction for at most 30 s', 
   t.is(fixture.downlink.sentTo(child), 1_000)
 })
 
-test('a batch ends with the entry that makes it too long', (t) => {
+test('a replication batch ends with the entry that reaches its byte limit', (t) => {
   const fixture = new Fixture()
   fixture.becomeRoot()
   const half = 'x'.repeat(maxBatchBytes / 2)
@@ -290,7 +290,7 @@ test('a snapshot holds the tables as of its start, and is shared by children tha
   t.deepEqual(users, ['u', 'u'])
 })
 
-test('a lost child no longer limits the indexes sent to all children', (t) => {
+test('a disconnected child is ignored when computing the highest log index that every child has been sent', (t) => {
   const fixture = rootWith(1)
   const child = fixture.join('child')
   fixture.children.drop(fixture.children.get(child)!, 'dead')
@@ -362,7 +362,7 @@ test('under light live traffic, a child that is far behind gets a small batch ev
   t.is(fixture.downlink.nextDeadlineMs(), undefined)
 })
 
-test('catch-up is not paced without traffic, under load, or while uncommitted entries pile up', (t) => {
+test('replication to a lagging child is not throttled if the server is idle, is under load, or has uncommitted entries piling up', (t) => {
   const idle = catchingUp()
   idle.fixture.liveTraffic.isRecent = false
   t.is(idle.sentAfterTurn(), 2 + fullTurn)

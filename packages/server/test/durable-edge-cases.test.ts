@@ -73,7 +73,7 @@ function changeRule(server: RunningServer, verdict: string, filter: string): Pro
   })
 }
 
-test("when a connection subscribes to a filter that its device already has, its confirmations do not skip that filter's earlier messages", async (t) => {
+test("if a device's two connections subscribe to one durable filter at different times, its next login gets the messages published in between", async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const publish = await publisherAt(t, server)
@@ -165,7 +165,7 @@ test('two connections of one device are both served, and an unsubscribe by one a
   t.deepEqual(await readUpTo(next, 'five'), ['five'])
 })
 
-test('a backlog is read under the current ACLs, and the device keeps its denied filter', async (t) => {
+test('a returning device gets no missed messages that the current ACLs deny, but keeps its durable subscription to them', async (t) => {
   const server = await serve(t, { operatorToken })
   await annAt(t, server)
   const say = await publisherAt(t, server)
@@ -223,7 +223,7 @@ test('a device that never returns is forgotten, and stops holding back log compa
   t.false('missed' in (await logIn(t, server, 'phone'))[1], 'once')
 })
 
-test('a gap in a backlog is reported until the device has received the report', async (t) => {
+test('a device is told about lost messages again at its next login if the first notice may not have reached it', async (t) => {
   const server = await serve(t, { retentionBytes: 20_000, backlogBytes: 1_000 })
   await annAt(t, server)
   const say = await publisherAt(t, server)

@@ -267,7 +267,7 @@ async function resumed(t: ExecutionContext, { server, phone, welcome }: HeldBack
   return next
 }
 
-test("a durable filter created while an unconfirmed backlog is redelivered starts at the device's cursor", async (t) => {
+test('a durable subscription created while missed messages are being redelivered starts after the last message that the device confirmed', async (t) => {
   const { phone, position, confirmed } = await duringHeldBacklog(t)
   const answer = await subscribe(phone, '#')
   t.deepEqual(await restOf(phone), ['held 2', 'other', 'last'])
@@ -276,7 +276,7 @@ test("a durable filter created while an unconfirmed backlog is redelivered start
 })
 
 for (const session of ['new', 'resumed'])
-  test(`a filter that a ${session} session creates during backlog redelivery causes no duplicates at the next login`, async (t) => {
+  test(`a durable subscription that a ${session} session creates while missed messages are redelivered causes no duplicates at the next login`, async (t) => {
     const backlog = await duringHeldBacklog(t)
     const phone = session === 'new' ? backlog.phone : await resumed(t, backlog)
     await subscribe(phone, '#')

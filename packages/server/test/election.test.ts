@@ -129,7 +129,7 @@ for (const [title, given, expected] of table) {
   })
 }
 
-test('a new root is certain to be alone only if all other servers are dead', (t) => {
+test('an election winner concludes that it is the only running server only if all others are known to be dead, not merely silent', (t) => {
   const certain = (answers: Record<string, PollAnswer>): boolean => {
     const verdict = judgePoll(facts(answers))
     return verdict.is === 'take-over' && verdict.allGone
@@ -139,7 +139,7 @@ test('a new root is certain to be alone only if all other servers are dead', (t)
   t.false(certain({ r: silent, h: gone, i: gone }))
 })
 
-test('a successor of the root ignores unrelated servers when it compares polls, so a flapping one does not delay the election', (t) => {
+test("an unrelated server that alternates between dead and unreachable does not delay the election of the root's successor", (t) => {
   const picture = (c: PollAnswer): string | undefined => {
     const verdict = judgePoll(facts({ r: gone, h: gone, i: gone, c }))
     return verdict.is === 'take-over' ? verdict.picture : undefined

@@ -7,7 +7,7 @@ import { eventsRoute } from '#dist/shell/operator/events-route.js'
 
 const eventOf = (line: string): unknown => (JSON.parse(line) as { event: unknown }).event
 
-test("many logins do not evict the tree's events", (t) => {
+test("many login events do not push topology events out of the operator's event buffer", (t) => {
   const feed = new EventFeed(() => 'me')
   feed.record({ event: 'became-root', epochNumber: 1 })
   for (let k = 0; k < 3_000; k++) feed.record({ event: 'login', username: `user${k}` })

@@ -60,7 +60,7 @@ test('an expired retained message frees its space, and one that has replaced it 
 })
 
 for (const limits of [{ messages: 3 }, { ageMs: 30_000 }])
-  test(`messages hidden by ${JSON.stringify(limits)} are erased from their chunk, and stay gone under a wider policy`, (t) => {
+  test(`messages beyond the retention limit ${JSON.stringify(limits)} are erased from storage, and do not return when the limit is relaxed`, (t) => {
     const s = new HistoryCore()
     s.setPolicy('n/#', limits)
     s.publish('n/a', 7, 'SECRET')
@@ -84,7 +84,7 @@ test('messages in a backlog are kept beyond the message count limit of a retenti
   t.deepEqual(jobs(), all)
 })
 
-test('the loss ledger records a session that expires at --backlog-age, and a purge of waiting jobs', (t) => {
+test('the message loss counters include the backlog of a session that expires at --backlog-age, and purged jobs that were waiting', (t) => {
   const s = new HistoryCore({ backlogMs: 20_000 })
   const resume = s.offlineSession('dev/#')
   s.idleGroup('jobs/#')
@@ -100,7 +100,7 @@ test('the loss ledger records a session that expires at --backlog-age, and a pur
   t.false(resume().isPresent)
 })
 
-test('the loss ledger survives a restart', (t) => {
+test('the message loss counters survive a restart', (t) => {
   const s = new HistoryCore({ backlogBytes: 20_000 })
   s.idleGroup('jobs/#')
   for (const _ of range(0, 3)) s.publish('jobs/a', 60)

@@ -101,7 +101,7 @@ test('a worker that has died loses its jobs within 2 s, and no other session can
   t.like(batches(other()), [{ attempt: 2 }])
 })
 
-test('a job keeps its attempt count if its worker resumes on another connection and does not rejoin the group', (t) => {
+test('a job is reassigned without using up an attempt if its worker reconnects but does not rejoin the consumer group', (t) => {
   const { lone, connect, publish } = setUp()
   const [first, other] = [connect(), connect()]
   first(consume({ consumer: 1, maxAttempts: 1 }))
@@ -152,7 +152,7 @@ test('a job on its last attempt after worker crashes runs alone, alternating wit
 })
 
 for (const maxAttempts of [2, 3, 5, 8])
-  test(`with ${maxAttempts} attempts, a message that kills its workers becomes the only dead letter`, (t) => {
+  test(`with ${maxAttempts} attempts, a job that crashes its workers becomes a dead letter, and the jobs running beside it do not`, (t) => {
     const { lone, connect, publish, dead, report } = setUp()
     connect()(consume({ maxAttempts, backoffMs: 0 }), { command: 'UNCONSUME', id: 1 })
     publish(...many('a', 5), 'poison', ...many('b', 100))
@@ -210,7 +210,7 @@ test('a request that expires during its backoff is not retried', (t) => {
 })
 
 for (const reason of ['failed', 'lease-expired', 'member-lost'] as const)
-  test(`a dead letter has the reason ${reason}, and the identity of its original`, (t) => {
+  test(`a dead letter records the reason ${reason}, and the topic, publisher and sequence number of the original message`, (t) => {
     const { lone, connect, publish, dead } = setUp()
     const say = connect()
     say(consume({ maxAttempts: 1, leaseMs: 1_000 }))
@@ -360,7 +360,7 @@ test('a purge removes only the dead letters of matching topics, even if the orig
   t.deepEqual(names(say()), ['after', 'before'])
 })
 
-test('a retry of dead letters runs no request that has timed out', (t) => {
+test("retrying a consumer group's dead letters skips request messages whose reply timeout has passed", (t) => {
   const { lone, connect, send, retry, report } = setUp()
   const say = connect()
   say(consume({ transient: true, maxAttempts: 1, concurrency: 2 }))

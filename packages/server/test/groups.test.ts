@@ -105,7 +105,7 @@ test("a deny rule for part of a group's filter removes the member, and the group
   t.deepEqual(names(say(consume({ concurrency: 2 }))), ['hidden', 'open'])
 })
 
-test('a job that is denied just after its assignment waits, without using up an attempt', (t) => {
+test("if an ACL denies a job's topic just after the job is assigned to a worker, the job stays queued without using up an attempt", (t) => {
   const change = { who: 'anonymous', may: 'subscribe', filter: 'jobs/a', verdict: 'deny' } as const
   const changes: ServerInput[] = []
   // The deny rule must arrive just after the job is assigned. An ordinary subscriber gets the message in the same turn
@@ -133,7 +133,7 @@ for (const [which, topic] of [
   ['its topic', 'jobs/a'],
   ['an original topic too long to fit into the dead-letter topic', `jobs/${'a'.repeat(505)}`],
 ] as const)
-  test(`a dead letter outlasts the retention, and needs permission for ${which}`, (t) => {
+  test(`a dead letter is kept beyond the log's retention age, and reading it needs permission for ${which}`, (t) => {
     const { lone, connect, publish, deny, report } = setUp({ limits: { retentionMs: 2_000 } })
     const say = connect()
     say(consume({ maxAttempts: 1 }))
@@ -163,7 +163,7 @@ test('a group without members keeps and counts its jobs after the log has droppe
   t.like(report(), { lag: 0, inFlight: 0, missed: 0 })
 })
 
-test('jobs beyond the quota are reported as missed', (t) => {
+test("jobs evicted beyond a consumer group's backlog quota are reported as missed", (t) => {
   const { lone, connect, publish, report } = setUp({
     limits: { retentionBytes: 20_000, backlogBytes: 5_000 },
   })
@@ -178,7 +178,7 @@ test('jobs beyond the quota are reported as missed', (t) => {
   t.is(report().lag, 0)
 })
 
-test('a transient group ends ten seconds after its last member', (t) => {
+test('a transient consumer group is deleted ten seconds after its last member leaves', (t) => {
   const { lone, connect } = setUp()
   connect()(consume({ transient: true }), { command: 'UNCONSUME', id: 1 })
   lone.pass(9_000)

@@ -67,7 +67,7 @@ for (const relief of ['purged', 'given another policy'])
     t.deepEqual(s.page('cam/a').numbers, numbers)
   })
 
-test('a restore does not show the expired messages of the log', async (t) => {
+test("expired messages that are still in a backup's log stay hidden after a restore", async (t) => {
   const s = new HistoryCore()
   s.setPolicy('chat', { ageMs: 8_000 })
   s.publish('chat', 3)
@@ -99,7 +99,7 @@ test('a backup has no purged payload in its log, retained messages or history', 
     t.is(restored.lone.core.inspect().retained(topic), undefined)
 })
 
-test('a backup keeps the payloads that follow a purge, even if another purge comes while it is read', (t) => {
+test('a backup keeps a message published after a purge, even if its topic is purged again while the backup is running', (t) => {
   const s = new HistoryCore()
   s.purge('chat')
   s.publish('chat', 1, 'KEPT')

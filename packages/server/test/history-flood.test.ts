@@ -107,7 +107,7 @@ for (const [access, verdict, filter] of [
     t.true(backlogOf('greedy').hasGap)
   })
 
-test("filtering the record of lost topics by a user's ACLs never omits a topic that the user may read", (t) => {
+test("when the topics that have lost messages are filtered by a user's ACLs, no topic that the user may read is omitted", (t) => {
   const level = fc.constantFrom('a', 'ab', 'b', '', 'c'.repeat(40), '$x')
   const topic = fc.array(level, { minLength: 1, maxLength: 4 }).map((levels) => levels.join('/'))
   const filter = fc

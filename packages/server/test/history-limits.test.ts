@@ -92,7 +92,7 @@ for (const limits of [undefined, { ageMs: 5_000 }, { messages: 6 }, { bytes: 7_0
       t.is(Number(replayEnd()!['missed'] ?? 0) >= 4, !hasBacklog)
     })
 
-test('a purged message is not archived in a chunk with later ones', (t) => {
+test('a purged message is not written to the archive along with later messages of its topic', (t) => {
   const s = new HistoryCore()
   s.setPolicy('a', { ageMs: 3_600_000 })
   s.publish('a', 3, 'secret')
@@ -127,7 +127,7 @@ test('summarising the topics with lost messages as ranges of names covers all of
   t.deepEqual(['', 'chat/#', 'jun/#', 'junk', 'junkyard/+', 'z'].filter(isLost), [])
 })
 
-test('lost-topic ranges also cover losses that are added in bulk', (t) => {
+test('message losses that are recorded in bulk are all found by topic, although they are summarised as at most 128 ranges of names', (t) => {
   const lost = new LostTopics()
   const losses = range(0, 5_000).map((k) => {
     const topic = k % 2 ? `junk/${(k * 31) % 2_003}` : `x${k}/y`

@@ -29,7 +29,7 @@ for (const medium of ['disk', 'memory'] as const)
   for (const topic of ['jobs/a', 'jobs/b'])
     for (const limit of [{ backlogBytes: 50_000 }, { historyBytes: 100_000 }])
       for (const batch of [10, 30])
-        test(`finished jobs evict no unfinished one: ${JSON.stringify([medium, topic, limit, batch])}`, (t) => {
+        test(`a consumer group's finished jobs do not push its unfinished ones out of storage: ${JSON.stringify([medium, topic, limit, batch])}`, (t) => {
           const s = new HistoryCore(limit, medium)
           const worker = workerOf(s, { backoffMs: 50_000 })
           const [waiting, running] = [worker.run('jobs/a', 1, 'failed'), worker.run('jobs/a', 1)]
@@ -42,7 +42,7 @@ for (const medium of ['disk', 'memory'] as const)
           t.deepEqual(s.lone.core.status().losses, [])
         })
 
-test('a full history evicts the finished jobs that a policy keeps before an unfinished one', (t) => {
+test('a full history evicts finished jobs before unfinished ones, even if a retention policy would keep the finished ones', (t) => {
   const s = new HistoryCore({ historyBytes: 100_000 })
   s.setPolicy('jobs/#', { ageMs: 3_600_000 })
   const worker = workerOf(s, { backoffMs: 50_000 })
@@ -53,7 +53,7 @@ test('a full history evicts the finished jobs that a policy keeps before an unfi
   t.deepEqual([worker.received(), Object.keys(s.losses)], [waiting, ['history history-full']])
 })
 
-test('the backlog of a session evicts no job that waits for its retry', (t) => {
+test("a consumer group's job that awaits a retry is kept when an offline MQTT session on the same topic exceeds its backlog quota", (t) => {
   const s = new HistoryCore({ backlogBytes: 50_000 })
   s.offlineSession('jobs/#')
   const worker = workerOf(s, { backoffMs: 50_000 })
@@ -82,7 +82,7 @@ for (const limit of [{ backlogBytes: 50_000 }, { historyBytes: 100_000 }, undefi
     t.deepEqual([numbers.length < 200, gap], [limit !== undefined, limit && 'removed'])
   })
 
-test('a dead letter expires with its original', (t) => {
+test('a dead letter expires when the Message Expiry of the original message runs out', (t) => {
   const s = new HistoryCore()
   const worker = workerOf(s, { maxAttempts: 1 })
   const publish = s.mqttPublisher()
@@ -116,7 +116,7 @@ for (const limits of [{ messages: 1 }, { bytes: 1_500 }])
       )
     })
 
-test("the index of pending filters reads a subscriber's filters again only if that subscriber has changed", (t) => {
+test('the index of topic filters with undelivered messages re-reads only the subscribers that have changed since its last update', (t) => {
   const listed: string[] = []
   const subscriber = (id: string, cursor: number): Subscriber => ({
     id,

@@ -11,11 +11,11 @@ function loadsFor(offsets: readonly number[]): number {
 
 const every = (bytes: number): number[] => Array.from({ length: 16_777_216 / bytes }, (_, k) => k * bytes)
 
-test('a sequential reader has each window prefetched once, in either direction', (t) => {
+test('reading a history file sequentially, forwards or backwards, prefetches each part of it once', (t) => {
   t.is(loadsFor(every(16_384)), 8)
   t.is(loadsFor(every(16_384).reverse()), 8)
 })
 
-test('a sparse reader triggers no prefetching', (t) => {
+test('widely spaced reads of a history file trigger no prefetching', (t) => {
   t.is(loadsFor(every(1_048_576)), 0)
 })

@@ -91,7 +91,7 @@ test('a backlog message must be allowed both by the ACLs at its publication and 
   t.deepEqual(readAll(readerWithRights({ client, isBacklog: true }).reader), [3])
 })
 
-test('a topic that is allowed during a read is included from there on', (t) => {
+test('if an ACL change allows a topic during a history read, the rest of the read includes that topic', (t) => {
   const { reader, rights } = readerWithRights({ client })
   rights.denied = 'a'
   t.is(reader.next({ bytes: Infinity }, 1)?.index, 2)
@@ -104,7 +104,7 @@ test('Reader.pick distinguishes denied messages from missing ones', (t) => {
   t.deepEqual([slices, Object.fromEntries(missing)], [[], { 1: 'lacked', 2: 'denied' }])
 })
 
-test('Reader.pick returns only the messages at the requested indexes, even if those lie on both sides of policiesUpTo', (t) => {
+test('Reader.pick returns only the messages at the requested indexes, even if retention policies apply to only some of those indexes', (t) => {
   const slices = [1, 2, 3, 4].map((index) => ({ run: message(index), index }))
   const log = { base: 4, activitiesBetween: () => 0 }
   const history = {

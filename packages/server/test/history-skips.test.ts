@@ -37,7 +37,7 @@ test('the history includes messages from a partition that rejoined indirectly, t
   t.is(shown(skips, c), '5-6')
 })
 
-test("the history shows a rejoined partition's messages of a term only up to the index where that term ends in the partition's log", (t) => {
+test("after a partition heals, the history omits archived messages that lie beyond the end of their term in the rejoining side's log", (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, [...logOf(b, 12), ...logOf(c)]]])
   t.is(shown(skips, b), '1-2')
@@ -50,7 +50,7 @@ test("if the log skips overlapping ranges of a publisher's sequence numbers, the
   t.is(shown(skips, b), '1-3,4-5')
 })
 
-test('a message from a rejoined partition stays in the history after 10,000 newer records of skipped messages have displaced its own', (t) => {
+test('a message from a healed partition stays in the history even after the bounded list of skipped sequence numbers overflows', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
   skips.add(Array.from({ length: 10_000 }, (_, k): Skip => [a, 60, asPublisherId(`q${k}`), 1, 1]))

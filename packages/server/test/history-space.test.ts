@@ -46,7 +46,7 @@ test('the server warns once before free space falls to --history-min-free', (t) 
   ])
 })
 
-test('a lasting disk shortage evicts just enough messages that no backlog needs', (t) => {
+test('a lasting shortage of disk space evicts only as much history as necessary, and spares undelivered messages', (t) => {
   const { s, chat, jobs, join } = filled({ historyMinFreeBytes: 100 * mebibyte })
   s.disk.roomBytes = 100 * mebibyte + s.storedBytes - 100_000
   s.lone.pass(200_000)
@@ -102,7 +102,7 @@ for (const [cause, limits] of [
   })
 
 for (const kind of ['history', 'pending'])
-  test(`the operator sees damage to ${kind} messages that no other server repairs`, (t) => {
+  test(`the operator sees a loss of kind "${kind}" when stored messages are damaged and no other server has a copy`, (t) => {
     const s = new HistoryCore()
     s.setPolicy('jobs', month)
     if (kind === 'pending') s.idleGroup('jobs')
@@ -114,7 +114,7 @@ for (const kind of ['history', 'pending'])
   })
 
 for (const flood of ['plain', 'pending'])
-  test(`a small backlog survives a ${flood} flood of topics that fills the history`, (t) => {
+  test(`a consumer group's small backlog survives when thousands of other topics fill the history (${flood} messages)`, (t) => {
     const s = new HistoryCore({ historyBytes: mebibyte })
     const join = s.idleGroup('jobs')
     if (flood === 'pending') s.idleGroup('u/#', 'other')

@@ -115,7 +115,7 @@ for (const [seed, count] of [3, 20, 700].entries())
     }
   })
 
-test('without a policy, a busy topic evicts only its own messages, and its readers are told', (t) => {
+test('without a retention policy, a busy topic evicts only its own messages, and reading its history reports the gap', (t) => {
   const s = server({ retentionBytes: 200_000 })
   s.publish(times(20, 'room'))
   for (let k = 0; k < 20; k++) s.publish(times(100, 'busy'), 1_000)
@@ -126,7 +126,7 @@ test('without a policy, a busy topic evicts only its own messages, and its reade
   t.true(s.replay('busy', { last: 1_000 }).isShort)
 })
 
-test('at capacity, the largest branch of topics is evicted first', (t) => {
+test('when the history is full, the topic subtree that uses the most space is evicted first', (t) => {
   const s = server({ historyBytes: 100_000 })
   s.change('#', month)
   s.publish(times(20, 'room'), 500)
@@ -206,7 +206,7 @@ test('a purge deletes matching messages from the log and the store, and no later
   t.deepEqual([...store.ofTopic('a', 0)], [])
 })
 
-test('a purge applies to the rest of a backlog that is being read from the log', (t) => {
+test('a slow subscriber is not sent messages that were purged while they waited in the log', (t) => {
   const s = server()
   const slow = s.core.connect({ features: ['topics'], subscribe: ['#'], window: 2 })
   s.publish(['a', 'a', 'a', 'b', 'a'])
@@ -231,7 +231,7 @@ test('a damaged history chunk that no other server can supply is reported as a g
   t.deepEqual(s.replay('room', { last: 9 }), { numbers: [0, 203, 204, 205], isShort: true })
 })
 
-test('a replay of the last N messages before a position applies retention policies to those, but delivers all messages after the position', (t) => {
+test('in a replay that starts N messages before a log position, retention limits hide only messages up to that position', (t) => {
   const s = server()
   s.change('a', { does: 'set', limits: { messages: 2 } })
   s.publish(['b', 'b', 'a'])
@@ -249,7 +249,7 @@ function idleGroup({ core }: ReturnType<typeof server>, filter: string) {
   return () => say({ ...consume, id: 2 })
 }
 
-test('a message that a replay or a group delivers does not count as missed', (t) => {
+test('after an eviction, a replay and a consumer group count as missed exactly the messages that they cannot deliver', (t) => {
   const s = server({ backlogBytes: 2_000 })
   const join = idleGroup(s, '#')
   s.publish(['quiet', 'quiet'])
@@ -278,7 +278,7 @@ test("a group's lag leaves out purged jobs that share a chunk with later ones", 
   t.deepEqual(numbersOf(join()), [3, 4])
 })
 
-test('a forged cursor fails only its request', (t) => {
+test('a history request with a forged cursor fails, and later requests still work', (t) => {
   const s = server()
   s.publish(['a'])
   const { before } = s.page('a')
@@ -287,7 +287,7 @@ test('a forged cursor fails only its request', (t) => {
   t.deepEqual(s.page('a').numbers, [0])
 })
 
-test('a message counts once against its policy while it is being archived', (t) => {
+test("a message that is being moved from the log to the archive counts only once towards its retention policy's limit", (t) => {
   const store = new MemoryHistoryStore()
   const disk = { isStalled: false }
   const core = new LoneCore({ limits: { retentionBytes: 20_000 }, disk: { history: store } }, (effect) => {

@@ -109,7 +109,7 @@ test('an HTTP reader gets retained messages, a replay on request, and resumes am
   t.deepEqual([receivedBy(again), pastOf(again)], [[['room', 6]], []])
 })
 
-test("a reader's position advances while messages are published to other topics", async (t) => {
+test('an event stream on a quiet topic gets newer event ids to resume from as messages are published to other topics', async (t) => {
   const server = await serve(t)
   const reader = listen(t, server, {}, '?subscribe=quiet')
   await eventually('it listens', () => (reader.code === 200 ? true : undefined))
@@ -197,7 +197,7 @@ test('an idempotency key makes a retry safe, at any server', async (t) => {
   t.deepEqual((await witness.next())['activity'], { n: 2, authenticated_user: 'anonymous' })
 })
 
-test('an HTTP connection can still publish after one activity is refused', async (t) => {
+test('an HTTP connection can still publish after one message is refused', async (t) => {
   const server = await serve(t, { retainedBytes: 1_000 })
   const witness = await new RawClient(t, server).loginAnonymously()
   const long = JSON.stringify({ text: 'x'.repeat(2_000) })

@@ -27,7 +27,7 @@ test('requests that offer h2c are answered over HTTP/1.1, on one connection', as
   t.deepEqual(statuses(), ['200', '200', '200'])
 })
 
-test('an exception in the core on a line of one client closes only that client', async (t) => {
+test("an exception while handling one client's command disconnects only that client", async (t) => {
   const original = Object.getOwnPropertyDescriptor(ServerCore.prototype, 'handle')!
   t.teardown(() => Object.defineProperty(ServerCore.prototype, 'handle', original))
   ServerCore.prototype.handle = function (input, nowMs) {

@@ -115,7 +115,7 @@ function afterDeliveryToAnn(): { readonly root: Root; readonly ann: ClientId } {
 }
 
 for (const isReset of [true, false])
-  test(`a client that the server closes gets the last messages again ${isReset ? 'after a reset' : 'unless it read them'}`, (t) => {
+  test(`a client that the server disconnects gets its last messages again at its next login ${isReset ? 'after a reset' : 'unless it read them'}`, (t) => {
     const { root, ann } = afterDeliveryToAnn()
     t.true(root.received(ann).includes('news'))
     root.turn({ type: 'client-garbled', client: ann, info: 'JSON parse error' })

@@ -132,7 +132,7 @@ test('if all in-sync children lag, none is dropped, because a safe commit needs 
   t.is(fixture.inSync.nextDeadlineMs(), undefined, 'an expired lag limit must not cause a busy loop')
 })
 
-test('the loss of a child is announced only by a root, and only if the child was one of its successors', (t) => {
+test('the loss of a child changes the announced order of succession only at a root, and only if that child was in sync', (t) => {
   const fixture = new Fixture()
   const [x, y, z] = ['x', 'y', 'z'].map((name) => fixture.join(name))
   fixture.inSync.acknowledged(x!.link, 1, 0)

@@ -144,7 +144,7 @@ test('a server refuses its own join request as a cycle, both as the root and whe
   t.like(message, { nonce: 5, ok: false, why: 'cycle' })
 })
 
-test('a non-root server forwards a join check to its parent, and accepts only after the reply', (t) => {
+test('a non-root server accepts a new child only after asking its own parent for approval', (t) => {
   const { fixture, parent } = childFixture()
   fixture.asked(joinRequest('x'))
   const effects = fixture.take()
@@ -160,7 +160,7 @@ test('a non-root server forwards a join check to its parent, and accepts only af
   t.deepEqual(fixture.answers(), [], 'an answer counts once')
 })
 
-test("each hop forwards a join check with its own nonce, and replies with the sender's nonce", (t) => {
+test("each server forwards a request to approve a join (CHECK) with its own nonce, and replies with the sender's nonce", (t) => {
   const { fixture, parent } = childFixture()
   const below = fixture.addChild('below')
   fixture.take()
@@ -186,7 +186,7 @@ test("each hop forwards a join check with its own nonce, and replies with the se
   t.deepEqual(message, { type: 'CHECK_RESULT', nonce: 70, ok: true, rootLineage, epochNumber: 2 })
 })
 
-test('an orphan refuses join checks, including those pending when it lost its parent', (t) => {
+test('a server that has lost its parent refuses both pending and new requests to approve a join', (t) => {
   const { fixture } = childFixture()
   const below = fixture.addChild('below')
   fixture.asked(joinRequest('x'))
@@ -317,7 +317,7 @@ test('a joining server gets a snapshot if the common prefix ends before the reta
   )
 })
 
-test('the common log prefix is capped at the last index that may be sent to children', (t) => {
+test('the log prefix that a joining child is taken to share with its parent ends at the last entry that the parent may replicate', (t) => {
   const fixture = rootFixture()
   fixture.write(['a', 'a', 'a', 'a'])
   fixture.logEnd = 2
@@ -335,7 +335,7 @@ test('a join request whose link has closed gets no reply and attaches no child',
   t.is(fixture.children.count, 0)
 })
 
-test('a forwarded join check expires after 30 s, and a later reply is ignored', (t) => {
+test('a forwarded request to approve a join expires after 30 s, and a later reply is ignored', (t) => {
   const { fixture } = childFixture()
   fixture.asked(joinRequest('x'))
   const { nonce } = sentOf(fixture.take(), 'CHECK').message

@@ -28,7 +28,7 @@ const old = Buffer.concat([Buffer.from('…'), fileOf(seeds[1], 1, 2, 3)])
 const first = fileOf(seeds[0], 4, 5, 6)
 const second = fileOf(seeds[1], 7, 8)
 
-test('frames from both files are read in order, except those already in the tables', (t) => {
+test('frames from the two journal files are read in order, skipping those already applied to the database', (t) => {
   t.deepEqual(numbersAfter(3, first, Buffer.concat([second, old])), [4, 5, 6, 7, 8])
   t.deepEqual(numbersAfter(5, first, second), [6, 7, 8])
   t.deepEqual(numbersAfter(8, first, second), [])
@@ -37,7 +37,7 @@ test('frames from both files are read in order, except those already in the tabl
   t.deepEqual(numbersAfter(6, fileOf(seeds[0], 9, 10), second), [7, 8, 9, 10])
 })
 
-test('a stale frame directly after the last frame is ignored', (t) => {
+test('a frame left over from an earlier use of a journal file is ignored, even directly after the last valid frame', (t) => {
   t.deepEqual(numbersAfter(3, first, Buffer.concat([second, fileOf(seeds[1], 2, 3)])), [4, 5, 6, 7, 8])
 })
 
@@ -50,7 +50,7 @@ test('a journal truncated at any byte keeps all complete frames before that byte
     }
 })
 
-test('a flipped bit discards the last frame, but is reported as damage in any earlier frame', (t) => {
+test("a journal's last frame is discarded if it has a flipped bit, but a flipped bit in an earlier frame is reported as damage", (t) => {
   for (const [place, file] of [first, second].entries())
     for (let bit = 0; bit < file.length * 8; bit++) {
       const wrong = Buffer.from(file)
@@ -61,7 +61,7 @@ test('a flipped bit discards the last frame, but is reported as damage in any ea
     }
 })
 
-test('a journal file is damaged if it lacks frames that precede those of the other file', (t) => {
+test('the journal is reported as damaged if frames are missing from the older of its two files', (t) => {
   t.throws(() => numbersAfter(3, Buffer.alloc(0), second), {
     instanceOf: DamagedData,
     message: /journal record 4 /,

@@ -4,7 +4,7 @@ import type { Link } from '@jwp/transport'
 import { LinkShell } from '#dist/shell/link-shell.js'
 import { partial } from './support/partial.js'
 
-test("a timer tick restarts a link's heartbeat timeout only if part of a new message has arrived", (t) => {
+test('bytes of an incomplete message count once as a sign of life from a link, and those of a complete message are not counted again', (t) => {
   const inputs: string[] = []
   const shell = new LinkShell(
     ({ type }) => void inputs.push(type),

@@ -36,7 +36,7 @@ test('the latency is half of the time between a heartbeat and its echo', (t) => 
   t.is(peer.latencies.medianMs(), 15)
 })
 
-test('an echo that arrived while this server was paused is not used as a latency sample', (t) => {
+test('a heartbeat reply that arrived while this server was paused is not used as a latency sample', (t) => {
   const { liveness, peer, time } = livenessWithOnePeer()
   const askedMs = time.nowMs
   time.nowMs += 2_000
@@ -129,7 +129,7 @@ test('a server whose parent is silent starts sending heartbeats to all neighbour
   t.is(liveness.nextDeadlineMs(), time.nowMs + 250)
 })
 
-test('after an unanswered message from its parent, a server sends a heartbeat within the interval', (t) => {
+test('a server that receives other traffic from its parent, but has sent nothing back, still sends a heartbeat within the interval', (t) => {
   const { liveness, time, peers, sent } = neighbours('parent', 'child')
   time.nowMs += 100
   liveness.heard(peers[0]!)
@@ -155,7 +155,7 @@ test('a neighbour that has timed out is sent no more heartbeats', (t) => {
   t.deepEqual(sent(), [1])
 })
 
-test('a slow first echo does not inflate the latency, but repeated ones raise it', (t) => {
+test('one slow heartbeat reply on a new link does not raise the latency estimate, but repeated slow replies do', (t) => {
   const { liveness, peer, time } = livenessWithOnePeer()
   peer.roundTripMs = 2
   const latencies = [300, 300, 300].map((roundTripMs) => {

@@ -75,7 +75,7 @@ test('a client with a full socket is reported as a slow reader, lagging by the m
   t.deepEqual(manual.core.loadReport(0).slowReaders, [])
 })
 
-test('the load report shows whether a backlog, a lagging server or the retention holds the oldest entry', (t) => {
+test("the load report shows why the oldest log entry is still kept: for a user's backlog, a lagging server or the retention period", (t) => {
   const components = new ComponentFixture({
     limits: { retentionMs: 1_000, backlogMs: 100_000, offline: 'all' },
   })

@@ -95,7 +95,7 @@ for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as c
     t.is(store.last, 750)
   })
 
-  test(`${name}: a sparse read returns a single batch of entries, which later reads leave intact`, async (t) => {
+  test(`${name}: a read in sparse mode returns only the group of entries that holds the index, and later reads do not overwrite it`, async (t) => {
     const subject = await open(t)
     await subject.write([appended(1, 1, 500)])
     const indexes = [1, 250, 33, 500]

@@ -79,7 +79,7 @@ test('a server relays a positive answer to a login query at once, and caches the
   t.deepEqual(server.floodTo(parent), [], 'this server knows it by now')
 })
 
-test('an account cached from another server never denies a login, and the log overrides it', (t) => {
+test("credentials cached from another server's answer can allow a login but never deny one, and a registration in the log overrides them", (t) => {
   const { node: server, parent, left, right } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
   server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })

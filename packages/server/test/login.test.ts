@@ -332,7 +332,7 @@ test('a login is refused if its username passes to another account before the lo
   ])
 })
 
-test('an account that other servers verified but the log lacks is appended again', (t) => {
+test('if other servers verify a login whose account is missing from the log, the account is appended to the log again', (t) => {
   const fixture = new Fixture()
   fixture.provisionalAccount = account('v')
   fixture.begin(ann)
@@ -425,7 +425,7 @@ test('a client whose history diverges from the log resumes at the point of diver
   t.true(fixture.calls.includes('deliver positioned after 2'))
 })
 
-test('a client with a session but no position resumes after its last confirmation here', (t) => {
+test('a client that resumes a session without giving a log position continues after the last message that it confirmed to this server', (t) => {
   const fixture = withLog()
   const seen = resume('ann')
   fixture.cursors.set(seen.publisher, 2)
@@ -453,7 +453,7 @@ test("a resuming client's confirmed log position is capped at the index that thi
   t.like(fixture.answers()[0], { at: 2 })
 })
 
-test('a session that was given to another user is refused', (t) => {
+test("a login that tries to resume another user's session is refused", (t) => {
   for (const publisher of [resume('bob').publisher, asPublisherId('somebody')]) {
     const fixture = withLog()
     const client = fixture.begin({ ...ann, features: ['resume'], resume: { ...resume('ann'), publisher } })
@@ -519,7 +519,7 @@ test('a client with a session cannot become another user', (t) => {
   t.is(client.member?.username, 'anonymous')
 })
 
-test('a repeated login as the same user keeps its log position, and logs no new login entry', (t) => {
+test('a second LOGIN as the same user on one connection neither restarts delivery nor appends a log entry', (t) => {
   const fixture = withLog()
   const client = fixture.begin({ username: 'anonymous', features: ['ack'] })
   fixture.caughtUp!()

@@ -27,7 +27,7 @@ test('a graceful shutdown closes many clients over several event-loop turns, and
   t.true(turns.at(-1)!.includes('stop'))
 })
 
-test('each idle client gets one position update before it would ping, spread over several turns', (t) => {
+test('idle clients are each sent the current log position once, in staggered batches, before they would ping the server', (t) => {
   const lone = new LoneCore()
   const features = ['resume', 'topics']
   const clients = range(0, count).map((k) => lone.connect({ features, subscribe: [`dev/${k}`] }))
@@ -45,7 +45,7 @@ test('each idle client gets one position update before it would ping, spread ove
   t.deepEqual(positions, Array(count).fill([lastIndex]))
 })
 
-test('an archived batch is limited by its number of topics (1,024), so that several messages of a topic can share one chunk', (t) => {
+test("a batch moved to the archive covers at most 1,024 topics, and stores each topic's messages in one chunk", (t) => {
   const chunksOf = (topics: number) => {
     const s = new HistoryCore({ retentionBytes: 100_000 })
     const numbers = s.publish((k) => `dev/${k % topics}`, 2_600, '')

@@ -4,7 +4,7 @@ import test from 'ava'
 import { MemberSet } from '#dist/core/replication/strict/member-set.js'
 import { partial } from './support/partial.js'
 
-test('in strict mode, a root that resumes its term still waits for an in-sync server that it was adding as a member, but a root in a new term does not', (t) => {
+test('a strict root that was adding a server to the in-sync set still needs its acknowledgements if it resumes the same term, but not in a new term', (t) => {
   const [a, b, c] = ['a#1', 'b#1', 'c#1'] as [MemberId, MemberId, MemberId]
   const record = { version: 1, term: 1, members: [a, b] }
   const arbiter = { member: a, record, write: () => undefined }

@@ -123,7 +123,7 @@ test('the root declares a server and its users gone if no answer to its poll of 
   t.deepEqual(fixture.gone, [y])
 })
 
-test('a branch that dies during a roll call is not waited for, and triggers another roll call', (t) => {
+test("the root's poll of live servers does not wait for a child that dies meanwhile, and is then repeated", (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.lose(up)
@@ -142,7 +142,7 @@ test('a branch that dies during a roll call is not waited for, and triggers anot
   )
 })
 
-test('late answers and answers to other roll calls are ignored', (t) => {
+test("the root's poll of live servers ignores repeated answers, late answers and answers to other polls", (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.lose(up)
@@ -157,7 +157,7 @@ test('late answers and answers to other roll calls are ignored', (t) => {
   t.deepEqual(fixture.gone, [x])
 })
 
-test('a roll call that times out declares no server gone, and is repeated', (t) => {
+test("if the root's poll of live servers times out, no server is declared gone and the poll is repeated", (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.lose(up)
@@ -172,7 +172,7 @@ test('a roll call that times out declares no server gone, and is repeated', (t) 
   t.deepEqual(fixture.gone, [])
 })
 
-test('a login from a server that was declared gone triggers another roll call', (t) => {
+test('a login entry from a server that was declared gone makes the root poll the live servers again', (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.lose(up)
@@ -194,7 +194,7 @@ test('a login from a server that was declared gone triggers another roll call', 
   t.deepEqual(fixture.take(), [], 'a login at a live server triggers no roll call')
 })
 
-test('if a server answers a roll call and dies, a login from it that arrives during the next roll call triggers a third (seed 149)', (t) => {
+test("if a dead server's first login entry arrives during a poll of live servers, the root polls again and declares it gone (seed 149)", (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.homes.delete(y)
@@ -220,7 +220,7 @@ test('if a server answers a roll call and dies, a login from it that arrives dur
   t.deepEqual(fixture.gone, [y])
 })
 
-test('if a server answers a roll call and dies before that roll call ends, a late login from it triggers another roll call', (t) => {
+test('a server that dies just after answering a poll of live servers is declared gone when its delayed login entry arrives', (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.homes.delete(y)
@@ -244,7 +244,7 @@ test('if a server answers a roll call and dies before that roll call ends, a lat
   t.deepEqual(fixture.gone, [y])
 })
 
-test('logins at live servers during a roll call trigger no further roll call', (t) => {
+test('logins at servers that answer the current poll of live servers cause no further poll', (t) => {
   const fixture = new Fixture()
   fixture.children.push(up)
   fixture.lose(up)
@@ -272,7 +272,7 @@ test('a lost server is reported to the parent, and an orphan reports it after re
   t.deepEqual(fixture.take(), [], 'once')
 })
 
-test('a server answers a roll call after all its children, and lists itself only if it has users', (t) => {
+test("a server answers the root's poll of live servers after all its children have, and lists itself only if it has users", (t) => {
   const fixture = new Fixture()
   fixture.isRoot = false
   fixture.parentLink = up
@@ -293,7 +293,7 @@ test('a server answers a roll call after all its children, and lists itself only
   t.deepEqual(fixture.take(), [[up, { type: 'ROLL_ANSWER', number: 8, homes: [self] }]])
 })
 
-test('a server whose time jumps during a roll call still answers, because only the root has a timeout', (t) => {
+test('a server whose time jumps during a poll of live servers still answers, because only the root has a timeout', (t) => {
   const fixture = new Fixture()
   fixture.isRoot = false
   fixture.parentLink = up

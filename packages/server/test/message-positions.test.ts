@@ -10,7 +10,7 @@ function run(firstN: number, count: number, timestamp: number): LogRun {
   return new LogRun('me' as PublisherId, 'activity', firstN, new Uint8Array(count), 0, ends, epoch, timestamp)
 }
 
-test('consecutive messages in the log form one range, which can be reported in parts', (t) => {
+test("the log positions of a publisher's consecutive messages are stored as one range, any part of which can be looked up", (t) => {
   const places = new MessagePositions(() => undefined)
   places.add(run(1, 2, 100), 11)
   places.add(run(3, 1, 102), 13)

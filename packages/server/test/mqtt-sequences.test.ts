@@ -18,7 +18,7 @@ import {
 import { partial } from './support/partial.js'
 
 for (const source of ['log', 'history']) {
-  test(`an expired message is resent from the ${source} only if it was in flight`, (t) => {
+  test(`after a reconnect, an expired message in the ${source} is sent only if it was already in flight`, (t) => {
     const { s, say, pushOutOfLog } = mqttFixture()
     const first = connect(s, { receiveMaximum: 1 }, subscribe(1))
     say(publish('sent', 1, { expirySeconds: 5 }), publish('queued', 1, { expirySeconds: 5 }), publish('last'))
@@ -28,7 +28,7 @@ for (const source of ['log', 'history']) {
     t.deepEqual(connect(s).send(), ['sent q1 dup', 'last q1'])
   })
 
-  test(`resubscribing at QoS 0 keeps the backlog in the ${source}, also over another connection`, (t) => {
+  test(`undelivered QoS 1 messages in the ${source} still arrive at QoS 1 after the client resubscribes at QoS 0 and reconnects`, (t) => {
     const { s, say, pushOutOfLog } = mqttFixture()
     connect(s, {}, subscribe(1), disconnect)
     say(publish('a'), publish('b'))
@@ -307,7 +307,7 @@ test('messages are published although their socket closes before CONNACK, or beh
   t.deepEqual(reader.send(), ['a q0', 'b q0', 'will q0', 'c q0', 'd q0'])
 })
 
-test('QoS 2 is not repeated when its session is resumed without an expiry', (t) => {
+test('a resent QoS 2 PUBLISH is delivered once, even if its publisher resumed the session with Session Expiry 0', (t) => {
   const { s } = mqttFixture()
   const reader = connect(s, { clientId: 'reader' }, subscribe(1))
   const message = publish('once', 2)
@@ -316,7 +316,7 @@ test('QoS 2 is not repeated when its session is resumed without an expiry', (t) 
   t.deepEqual(reader.send(), ['once q1'])
 })
 
-test('a shared subscription is granted only if it can be stored', (t) => {
+test("a shared subscription whose filter exceeds 512 bytes is refused, and the session's other subscriptions still work", (t) => {
   const { s, say } = mqttFixture()
   const [longest, tooLong] = [512, 513].map((length) =>
     subscribe(1, { filter: '$share/g/'.padEnd(length, 'x') }),

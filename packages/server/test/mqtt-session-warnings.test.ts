@@ -2,7 +2,7 @@
 import test from 'ava'
 import { overflowWarning, SessionWarnings } from '#dist/core/protocols/mqtt/session-warnings.js'
 
-test('ten overflows a minute are logged, with the client id and the user quoted', (t) => {
+test('at most ten warnings a minute are logged about MQTT backlog overflows, with the client id and the user quoted', (t) => {
   const [time, events] = [{ nowMs: 1 }, [] as { info: string }[]]
   const log = new SessionWarnings(
     { time, outbox: { report: (event: never) => events.push(event) } } as never,

@@ -85,7 +85,7 @@ test('an old CONNECT that is logged again after a partition heals does not take 
   t.is(table.sessions.get('k')?.stamp, 2)
 })
 
-test('an entry that declares a connection lost triggers its will only if it is from the current term, and the will is delivered once', (t) => {
+test('a "connection lost" log entry triggers the client\'s will once, and only if it was logged in the term in which it was issued', (t) => {
   const { connect, log, publishWill } = projection()
   connect(1)
   log(1, { does: 'lose', term: '2.b' })
@@ -148,7 +148,7 @@ test('each step of a QoS 2 delivery waits until the previous one is logged, and 
   ])
 })
 
-test("a session's logged position stays before an unacknowledged message, and a full window holds back later ones", (t) => {
+test("a session's saved progress never passes an unacknowledged message, and Receive Maximum holds back later messages", (t) => {
   const { sending, deliver } = sender(undefined, 2)
   t.is(deliver(1, 11, 12, 13).length, 2)
   sending.acknowledged({ type: 'puback', id: 2 })

@@ -71,7 +71,7 @@ for (const [withheld, qos, resent] of [
       }
     })
 
-test('a session does not accumulate old subscription versions while an earlier message is unacknowledged', (t) => {
+test('resubscribing many times while one message stays unacknowledged does not pile up old subscription options in the session', (t) => {
   const { s, say } = mqttFixture()
   const device = connect(s, {}, subscribe(1))
   say(publish('stuck'))

@@ -74,7 +74,7 @@ test('one slow MQTT session does not hold back the delivery position that the ot
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['first q1'], []])
 })
 
-test('if most MQTT sessions are slow, their shared delivery position does not advance, and a fast session logs its own position', (t) => {
+test("if most MQTT sessions are slow to acknowledge, the server logs a fast session's progress individually instead of one position for all", (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -86,7 +86,7 @@ test('if most MQTT sessions are slow, their shared delivery position does not ad
   t.deepEqual([resumed(next, 18), resumed(next, 19)], [['first q1'], []])
 })
 
-test('logging an acknowledgement waits one check interval for slower sessions, but no longer than 250 ms', (t) => {
+test("an MQTT session's acknowledgement waits up to 250 ms to be logged together with those of other sessions, and is then logged alone", (t) => {
   const { s, say, devices } = fleet(20)
   const loggedIfOthersAre = (arePrompt: boolean): string[] =>
     operationsDuring(s, () => {
@@ -109,7 +109,7 @@ test('the delivery position that a server logs for all its MQTT sessions skips n
   t.deepEqual(resumed(s, 0), ['missed q1'])
 })
 
-test('the history keeps the unacknowledged message of a session that is behind the shared delivery position', (t) => {
+test("the history keeps an MQTT session's unacknowledged message although the server's other sessions have moved past it", (t) => {
   const { s, say } = fleet(2, { retentionBytes: 20_000 })
   say(command(0, 'open'))
   s.lone.pass(31_000)
@@ -118,7 +118,7 @@ test('the history keeps the unacknowledged message of a session that is behind t
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['open q1'], []])
 })
 
-test("resumed MQTT sessions switch from their own logged delivery position to their server's shared one in batches of 500", (t) => {
+test('after 600 MQTT sessions resume at once, the server logs their delivery progress in batches of at most 500', (t) => {
   const { s, say, devices } = fleet(600)
   for (const device of devices) device.close()
   for (const k of range(0, 600)) connect(s, { clientId: `d${k}` })

@@ -67,7 +67,7 @@ test('a server that is asked to take over clients accepts up to half the load di
   t.deepEqual(server.offer(7, 1), { type: 'OFFER_RESULT', count: 0, clients: 6 })
 })
 
-test('a client with a reserved slot is counted once when it arrives, and no longer if it never does', (t) => {
+test("a slot reserved for a redirected client counts towards the server's load until the client takes it or the reservation expires", (t) => {
   const server = new OfferTarget()
   server.offer(10, 4)
   server.join(1)
@@ -185,7 +185,7 @@ for (const [had, moved] of [
   [0, 1],
   [1, 0],
 ] as const)
-  test(`a server with three clients moves ${moved} to a server that turns out to have ${had}`, (t) => {
+  test(`load balancing redirects ${moved} of a server's three clients if the target server reports that it already has ${had}`, (t) => {
     const server = caughtUp()
     for (let i = 1; i <= 3; i++) server.join(i)
     server.stay(2_000)
@@ -201,7 +201,7 @@ for (const [had, moved] of [
     t.is(server.turn({ type: 'link-message', link, message }).filter(isRedirect).length, moved)
   })
 
-test('a redirected client that resumes its session is not moved again, even if another client took its slot', (t) => {
+test('load balancing does not redirect a resuming client a second time, even if another client took the slot reserved for it', (t) => {
   const server = caughtUp()
   server.offer(10, 1)
   server.join(1)

@@ -37,7 +37,7 @@ function childOf({ term, origins }: Server, founder: string, time: { nowMs: numb
 }
 
 for (const name of ['first', 'restarted'])
-  test(`the ${name} server's log outranks a newer, unrelated log even if wall clocks suggest the opposite, and the children of both agree`, (t) => {
+  test(`when unrelated clusters meet, the ${name} server's older log wins even if wall clocks suggest that it is newer, and the children of both agree`, (t) => {
     const time = { nowMs: 0 }
     const real = server(name, 'first', time)
     real.origins.becameRoot()
@@ -49,7 +49,7 @@ for (const name of ['first', 'restarted'])
       for (const b of [emptied, childOf(emptied, 'emptied', time)]) t.deepEqual(ranks(a, b), ['we', 'they'])
   })
 
-test("a just-restarted server's log from disk still outranks an unrelated log that was started later", (t) => {
+test('when unrelated clusters meet, the older log wins even if its server has only just restarted from disk', (t) => {
   const time = { nowMs: 0 }
   const younger = server('second', 'second', time)
   younger.origins.becameRoot()

@@ -217,7 +217,7 @@ test('a successor of the lost root joins the first willing server, while a deepe
   t.deepEqual(below.acceptedBy, ['root'])
 })
 
-test('in strict mode, a child of the lost root joins the new root without waiting out a poll timeout inflated by overestimated latency', (t) => {
+test('in strict mode, overestimated latency does not delay a child of the lost root in joining the new root', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.links.slowestLatencyMs = () => 50
   Object.assign(fixture.search['needs'], {
@@ -248,7 +248,7 @@ test('the timeout of a join request allows for how long the same server took to 
   t.deepEqual(fixture.acceptedBy, ['near'])
 })
 
-test('an ancestor that accepts the connection has the whole poll to answer, but the lost parent does not', (t) => {
+test('a server that seeks a new parent waits the full timeout for a connected but silent ancestor, but only briefly for its lost parent', (t) => {
   const timing = { nearerAncestorMs: 100, attachTimeoutMs: 400 }
   const busy = new Fixture({ timing })
   busy.begin(['parent', 'root'], ['h'], { parent: gone, root: silent, h: accepts })
@@ -274,7 +274,7 @@ test('an orphan joins a nearer ancestor that answers in time', (t) => {
   t.deepEqual(fixture.acceptedBy, ['grandparent'])
 })
 
-test('a successor of the lost root takes over only after two polls with the same result', (t) => {
+test('a successor of the lost root becomes root only after it has polled the other servers twice with the same result', (t) => {
   const fixture = new Fixture()
   fixture.begin(['root'], ['me', 'h'], { root: silent, h: gone })
   t.deepEqual(fixture.founded, [], 'the root is connected, and not yet given up')
@@ -348,7 +348,7 @@ test('an orphan that was not in the line of succession becomes root only after t
   t.deepEqual(fixture.founded, [{ isCertainlyAlone: true }])
 })
 
-test('an orphan with an empty log waits beyond the grace period before becoming root', (t) => {
+test('a server that has lost its parent waits longer than usual before becoming root if its log is empty', (t) => {
   const fixture = new Fixture({ timing: { graceMs: 2_000, freshAloneMs: 10_000 } })
   fixture.log.truncateTo(0)
   fixture.begin(['parent', 'root'], [], { parent: gone, root: gone })
@@ -422,7 +422,7 @@ test('an unsolicited join acceptance does not attach a server that is looking fo
   t.deepEqual(fixture.acceptedBy, [])
 })
 
-test('a connection that has not opened when the poll ends is kept for the next one', (t) => {
+test('in the search for a parent, a connection attempt that outlasts one round of polling is reused in the next', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.begin(['parent', 'root'], [], { parent: gone, root: dialling })
   // After a timeout, the next connection attempt may outlast a poll.
@@ -432,7 +432,7 @@ test('a connection that has not opened when the poll ends is kept for the next o
   t.is(fixture.dialled.filter((name) => name === 'root').length, 1)
 })
 
-test('an answer that arrives after its poll has ended counts in the next poll', (t) => {
+test('in the search for a parent, an answer that is too late for one round of polling counts in the next', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.begin(['parent', 'root'], [], { parent: gone, root: silent })
   fixture.retry.timedOut(address('root'))
@@ -444,7 +444,7 @@ test('an answer that arrives after its poll has ended counts in the next poll', 
   t.is(fixture.dialled.filter((name) => name === 'root').length, 1)
 })
 
-test('repeatedly losing parents at once increases the search delay, and a long attachment does not', (t) => {
+test('the delay before searching for a parent grows after each short-lived attachment, but not after a long one', (t) => {
   const fixture = new Fixture({ timing: { retryMs: 20 } })
   const waits = [10, 10, 10, 10, 1_000].map((stayedMs) => {
     fixture.search.stayed(stayedMs)
@@ -459,7 +459,7 @@ test('repeatedly losing parents at once increases the search delay, and a long a
   t.true(first! < second! && second! < third!, String(waits))
 })
 
-test('after a cycle in its path, an orphan waits three retry intervals before searching', (t) => {
+test('a server that has detected a cycle in the tree waits three retry intervals before it searches for a new parent', (t) => {
   const fixture = new Fixture({ timing: { retryMs: 20 } })
   fixture.deadpool.pathChanged([ancestor('root')], [])
   fixture.search.backOff()

@@ -171,7 +171,7 @@ test('a client that changed servers during a partition does not take over its ow
   t.notRegex(pair.log, /lost [0-9]+ message/)
 })
 
-test('if two clients without instance ids share a session across a partition, the older is closed and a lost message is logged', async (t) => {
+test('if two clients without instance ids share a session across a partition, the older is disconnected and the server warns of the lost message', async (t) => {
   const pair = await Pair.of(t)
   const [here, there] = pair.servers
   const first = await logIn(t, here, {})

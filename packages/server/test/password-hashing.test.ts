@@ -50,7 +50,7 @@ test('a login ticket from release 2d5258b8 saves hashing the password, but does 
   t.true((await check('horse', 'stale')).ok)
 })
 
-test('a burst of logins shares one hash, and each gets its own ticket', async (t) => {
+test('concurrent logins with the same password hash it only once, and each gets its own ticket for later logins', async (t) => {
   const { check, hashing } = newServer()
   const burst = await Promise.all(Array.from({ length: 2_000 }, () => check('horse')))
   t.true(burst.every(({ ok }) => ok))

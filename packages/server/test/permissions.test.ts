@@ -102,7 +102,7 @@ test('a deny rule overrides an allow rule, and with --access closed only explici
   )
 })
 
-test('broadcasts have rules of their own', (t) => {
+test('broadcasts, which have no topic, are governed by ACL rules for $broadcast and not by rules for #', (t) => {
   const permissions = new Permissions({ platform, isOpen: true })
   permissions.apply(entryOf(1, change('deny', { filter: '#' })), 1)
   t.true(permissions.now.allows('aaron', 'subscribe', undefined))

@@ -119,7 +119,7 @@ function joined({ after, applied }: { after: number; applied: number }): Fixture
   return fixture
 }
 
-test('changes from before the presence list are not sent again, wherever delivery starts', (t) => {
+test('a client gets no presence events that predate its initial list of online users, even if its messages start earlier in the log', (t) => {
   const fixture = joined({ after: 2, applied: 5 })
   t.deepEqual(fixture.take(), [])
   fixture.applied = 7
@@ -135,7 +135,7 @@ test('slow and fast readers get the same presence events', (t) => {
   t.deepEqual(fixture.take(), ['PRESENCE user4 4', 'PRESENCE user5 5'])
 })
 
-test('the presence list is sent again after a gap', (t) => {
+test('the list of online users is sent again after a client has missed log entries', (t) => {
   const fixture = joined({ after: 3, applied: 3 })
   fixture.streams.blocked(client)
   fixture.applied = 9

@@ -51,7 +51,7 @@ test('a confirmation of an index that was never sent is refused, without affecti
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'again', 'nothing was sent while she was connected')
 })
 
-test('a confirmation whose term does not match the log is ignored', async (t) => {
+test("a client's delivery confirmation is ignored if its term does not match the log", async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
@@ -182,7 +182,7 @@ for (const [how, end] of [
   })
 }
 
-test('messages written long enough ago count as delivered, also if the client was lagging', async (t) => {
+test("a message written to a client's socket long enough ago is not redelivered after a connection reset", async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })

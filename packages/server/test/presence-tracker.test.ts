@@ -109,7 +109,7 @@ class Fixture {
 
 const at = (index: number): unknown => [[term(1), index]]
 
-test('one logged delivery position covers all connections whose login is in the log, and is not repeated', (t) => {
+test('a server logs one index up to which all its logged-in clients have their messages, and only when that index changes', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 40)
   fixture.connect(2, 30)
@@ -121,7 +121,7 @@ test('one logged delivery position covers all connections whose login is in the 
   t.deepEqual(fixture.confirm(), { upTo: 2, at: at(40), behind: [] })
 })
 
-test('a lagging connection is listed separately, and does not hold back the shared delivery position', (t) => {
+test("the log entry for a server's delivery progress lists a lagging client separately, so that it does not hold back the others", (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 5_000)
   fixture.connect(2, 4_500)
@@ -140,7 +140,7 @@ test('a log entry of delivery positions lists a bounded number of lagging connec
   t.deepEqual(mark, at((maxBehind + 2) * 10), 'the slowest unlisted connection sets the mark')
 })
 
-test("a confirming client's position is its last confirmation, capped at the last index written to it", (t) => {
+test("messages count as delivered up to a client's last confirmation, but never beyond the last one written to its socket", (t) => {
   const fixture = new Fixture()
   const client = fixture.connect(1, 40, 'resume')
   fixture.applyAll()
@@ -155,7 +155,7 @@ test("a confirming client's position is its last confirmation, capped at the las
   ])
 })
 
-test('a log truncation lowers the position that a client has confirmed', (t) => {
+test('a log truncation lowers the index up to which a client counts as having confirmed its messages', (t) => {
   const fixture = new Fixture()
   const client = fixture.connect(1, 40, 'resume')
   fixture.applyAll()
@@ -166,7 +166,7 @@ test('a log truncation lowers the position that a client has confirmed', (t) => 
   t.deepEqual(fixture.confirm(), { upTo: 1, at: at(30), behind: [] })
 })
 
-test('a live server that was declared gone logs its connections again, except those whose login is still pending', (t) => {
+test("a server that was wrongly declared dead appends its clients' logins to the log again, except those already on their way", (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 1)
   fixture.connect(2, 1)
@@ -184,7 +184,7 @@ test('a live server that was declared gone logs its connections again, except th
   t.deepEqual(fixture.published, [])
 })
 
-test('if a logout entry is lost before it reaches the log, the server publishes it again without a delivery position', (t) => {
+test('if a logout entry is lost before it reaches the log, the server sends another, which marks no messages as delivered', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 1)
   const second = fixture.connect(2, 1)
@@ -322,7 +322,7 @@ function plainAndConfirming(): Fixture {
   return fixture
 }
 
-test('a connection that the server closes is logged out when it ends, at an earlier position if it was reset', (t) => {
+test('when the server closes a connection, its last writes count as delivered if the socket ends cleanly, but not if it is reset', (t) => {
   for (const [isReset, position] of [
     [true, 7],
     [false, 10],
@@ -346,7 +346,7 @@ test('a connection that the server closes is logged out when it ends, at an earl
   }
 })
 
-test('a closing connection that does not end within a second counts as fully delivered', (t) => {
+test('if a socket that the server is closing has not ended or been reset within a second, all writes to it count as delivered', (t) => {
   const fixture = plainAndConfirming()
   fixture.tracker.leave(asClientId(1), { isEnding: true })
   const dueMs = fixture.tracker.nextDeadlineMs()!
@@ -362,7 +362,7 @@ test('a closing connection that does not end within a second counts as fully del
   t.is(fixture.tracker.nextDeadlineMs(), undefined)
 })
 
-test('a closing connection is logged out at once if its client sends confirmations or all its writes count as delivered', (t) => {
+test('the server logs a logout without waiting for the socket to close if it already knows which messages the client has received', (t) => {
   const fixture = plainAndConfirming()
   fixture.tracker.leave(asClientId(2), { isEnding: true })
   t.deepEqual(fixture.published, [
@@ -376,7 +376,7 @@ test('a closing connection is logged out at once if its client sends confirmatio
   ])
 })
 
-test('the delivery position of a closing connection excludes recent writes, and a log truncation lowers it', (t) => {
+test('while a connection is closing, neither its recent writes nor entries truncated from the log count as delivered', (t) => {
   const fixture = plainAndConfirming()
   fixture.tracker.leave(asClientId(1), { isEnding: true })
   fixture.written.delete(asClientId(1))

@@ -209,7 +209,7 @@ test('join and leave events carry their index, and suffice to tell which users a
   )
 })
 
-test('a truncation reports whether the presence list must be sent again', (t) => {
+test('a log truncation makes the server resend the list of online users only if it undoes a presence change', (t) => {
   let cuts = 0
   const presence = applyAll(
     fresh(() => cuts++),
@@ -258,7 +258,7 @@ test('a redirected user that does not arrive goes offline at its deadline, not b
   t.deepEqual(presenceEvents(...log, login(1, 1)), [true, false, true])
 })
 
-test('the timeout of a redirect does not affect a user that has arrived, is moving again or never moved', (t) => {
+test('the timeout of a redirect does not mark a user offline who has reconnected, was redirected again or was never redirected', (t) => {
   t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), overdue(0, 1)), [true])
   t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), overdue(0, 1)), [true])
   t.deepEqual(presenceEvents(login(0, 1), overdue(0, 1)), [true])
@@ -282,7 +282,7 @@ test("messages published during a redirect are in the user's backlog", (t) => {
   t.deepEqual(presence.row('ann')?.windows, [[1, 0]])
 })
 
-test("a logout entry advances the user's delivery position even if its server has already been declared gone", (t) => {
+test("a logout entry marks the user's messages as delivered even if its server has already been declared dead", (t) => {
   const sent = entryOf(2, 'activity', {})
   const gone = entryOf(2, 'gone', { server: homes[0]! })
   const log = [login(0, 1), sent, sent, gone]
@@ -312,7 +312,7 @@ test('a user has a limited number of named devices, and a further one is not rec
   t.true(presence.hasRoomFor('ann'))
 })
 
-test("a device's cursor moves back to the start of a durable subscription that predates its first login entry, even if its server was declared gone", (t) => {
+test("a device's first durable subscription gets messages from its own start index, even if the device's login was logged later", (t) => {
   const device = 'bob\nphone'
   const activity = entryOf(1, 'activity', {})
   const login = entryOf(0, 'login', { connections: [[1, device]] })
@@ -326,7 +326,7 @@ test("a device's cursor moves back to the start of a durable subscription that p
   t.is(cursorAfter(durable('b', 3), gone, durable('a', 1)), 3, 'other filters may have had their messages')
 })
 
-test('the incremental index of backlogs equals a full scan of the rows', (t) => {
+test('the incrementally updated index of users with undelivered messages matches a full scan of the presence table', (t) => {
   const step = fc.record({ log: entries, keep: fc.nat(90), upTo: fc.nat(60) })
   const policies = fc.constantFrom(...offlinePolicies)
   fc.assert(
@@ -355,7 +355,7 @@ test('the incremental index of backlogs equals a full scan of the rows', (t) => 
   )
 })
 
-test("the search for users with a backlog skips a connected user until archiving passes that user's delivery position", (t) => {
+test('the search for users with undelivered messages below a log index does not re-examine a user known to have received them all', (t) => {
   const presence = applyAll(fresh(), [
     entryOf(0, 'login', { connections: [[1, 'ann']] }),
     entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }),

@@ -16,7 +16,7 @@ for (const [firstTerm, rules, kind] of [
   [cluster, 'incomplete', 'barrier'],
   [own, 'later', 'activity'],
 ] as const)
-  test(`a restarted server that becomes root stops holding back unchecked entries, and rejects them only if its log is already the cluster's (first term ${firstTerm}, ACLs "${rules}")`, (t) => {
+  test(`entries that await an ACL check when their restarted server becomes root are rejected if it has the cluster's log, and otherwise released (first term ${firstTerm}, ACLs "${rules}")`, (t) => {
     const queue = new OutboundQueue()
     queue.add(EntryRun.of({ publisher: asPublisherId('p'), n: 1, kind: 'activity', body: Uint8Array.of(1) }))
     const known: string[] = []

@@ -32,7 +32,7 @@ test('if some entries are removed in the event-loop turn that added them, the jo
   t.deepEqual(unqueued, [[a, 7, 1]])
 })
 
-test('entries that are removed and added again are not reported', (t) => {
+test("the outbound queue's journal records no change for entries that are removed and added again", (t) => {
   const journal = new QueueJournal()
   journal.removed(runOf(a, 1, 3))
   journal.added(runOf(a, 1, 3))

@@ -60,7 +60,7 @@ function turnWithCounts() {
   return { turn, counts, due, time, turnChanges, housekeeping, fanOut }
 }
 
-test('without state changes, neither a due heartbeat nor the end of a turn calls other components', (t) => {
+test('an event-loop turn in which only a heartbeat is due runs no other periodic or end-of-turn work', (t) => {
   const { turn, counts, time } = turnWithCounts()
   t.is(turn.nextDeadlineMs(), 50)
   time.nowMs = 50
@@ -136,7 +136,7 @@ test('continuous traffic does not starve periodic tasks', (t) => {
   t.like(counts, { ticks: 1, ends: 1 })
 })
 
-test('end-of-turn work is not skipped after a client command or an incoming server link', (t) => {
+test('the shortcut for idle event-loop turns skips no work after a client command or an incoming server link', (t) => {
   const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()

@@ -194,7 +194,7 @@ test('--max-connections reserves slots for other users once the limit is large e
   t.like(await logIn({ username, secret }), { command: 'LOGIN_SUCCESS' })
 })
 
-test('at its share of the connections, a user can still take over its own MQTT client id', async (t) => {
+test('a user at its connection quota can still reconnect with an MQTT client id that it is already using', async (t) => {
   const server = await serve(t, { maxConnections: 48 })
   for (let k = 0; k < 45; k++) await device(t, server, persistent(`d${k}`))
   await t.throwsAsync(device(t, server, persistent('new')), { code: 0x88 })
@@ -215,7 +215,7 @@ test('packets that wait for CONNACK are bounded, and their memory is released', 
   t.is(usage.total, 0)
 })
 
-test('the smallest heap in the cluster sets the limits of replicated tables', async (t) => {
+test('quotas for replicated state follow the server with the smallest heap, and rise again when that server leaves', async (t) => {
   const root = await serve(t)
   const large = usedOf(root, 'devices').limit
   const [sibling, child] = [await serveChildOf(t, root), await serveChildOf(t, root, small)]
@@ -243,7 +243,7 @@ test("a group's jobs wait while its owner's quota is exhausted, and all of them 
   t.deepEqual(seen, [...Array(2_000).keys()])
 })
 
-test('a full table of publishers refuses new sessions, and frees idle ones after the retention', (t) => {
+test('at the quota of tracked publishers, new sessions cannot publish until idle ones are forgotten after the retention period', (t) => {
   const lone = new LoneCore({ limits: { quotaMemoryBytes: 2_097_152, retentionMs: 60_000 } })
   const message = { command: 'ACTIVITY_MESSAGE', id: 1, activity: {} }
   const visit = () => {

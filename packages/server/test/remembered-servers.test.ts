@@ -138,7 +138,7 @@ test('with a disk, a server does not wait for a configured parent that refuses c
   )
 })
 
-test('with a disk, the wait for an orphaned configured parent is limited, since each may be waiting for the other', (t) => {
+test('a server with a disk eventually joins a remembered server if its configured parent is itself still looking for a parent', (t) => {
   const server = new ManualCore({ remote: named, contacts: old })
   const joined: string[] = []
   const answer = (link: LinkId, to: Address): void => {

@@ -69,7 +69,7 @@ test.serial('a full replay to a client that stalls or dies uses bounded memory',
 })
 
 test.serial(
-  'expired messages are counted, and retained values outlive them, also at servers that join later',
+  'a replay counts expired messages as missed, and still delivers retained messages, also at servers that join later',
   async (t) => {
     const server = await serve(t, { retentionMs: 1 })
     const topics = 3_000

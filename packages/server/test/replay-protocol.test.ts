@@ -161,7 +161,7 @@ test('an invalid replay request gets an error', async (t) => {
     t.regex((await refusal({ command: 'SUBSCRIBE', filters: ['a'], from })) as string, /^from must be/)
 })
 
-test("a replay respects the client's window, and live messages follow it", async (t) => {
+test("a replay respects the client's flow-control window, and live messages come only after the replay", async (t) => {
   const { server, publisher } = await withHistory(t)
   const reader = await logIn(t, server, { window: 2 })
   reader.send({ command: 'SUBSCRIBE', filters: ['#'], from: { time: 0 } })

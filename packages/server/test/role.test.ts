@@ -83,7 +83,7 @@ test('a server starts as an orphan, and each role exposes only its own state', (
   t.deepEqual(told(), [false, true, undefined, 0])
 })
 
-test('a leaving server may reattach to hand over its entries, but keeps leaving', (t) => {
+test('a server that is shutting down may attach to a new parent to hand over its entries, and still shuts down', (t) => {
   const keeper = keeperAs('child')
   keeper.leave()
   keeper.search()

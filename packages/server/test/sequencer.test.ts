@@ -191,7 +191,7 @@ test('expired reserved timestamps are discarded, and new ones are requested', (t
   t.is(fixture.entries()[2]!.timestamp, start + 10 + ahead.count)
 })
 
-test('a clock request starts above the reserved timestamps, and a lower grant is not used', (t) => {
+test('the root asks the clock for timestamps above those that it has prefetched, and rejects a lower range', (t) => {
   const fixture = new Fixture()
   fixture.queueUp('a1')
   fixture.grant(fixture.order(), start)
@@ -328,7 +328,7 @@ test("the sequencer follows a standby clock's redirect to the leader, while mess
   t.deepEqual(fixture.ordered(), ['a1'])
 })
 
-test("an entry that skips missing sequence numbers unblocks the publisher's later entries", (t) => {
+test("a log entry that declares a publisher's missing sequence numbers lost unblocks that publisher's later entries", (t) => {
   const fixture = new Fixture()
   fixture.queueUp('a3')
   fixture.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
@@ -339,7 +339,7 @@ test("an entry that skips missing sequence numbers unblocks the publisher's late
   t.is(fixture.log.lastNumber(asPublisherId('a')), 3)
 })
 
-test('an entry that skips sequence numbers is ordered after any queued entries with those numbers', (t) => {
+test('if entries are still queued when their sequence numbers are declared lost, the root logs them before that declaration', (t) => {
   const fixture = new Fixture()
   fixture.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
   fixture.queueUp('a1', 'a2')

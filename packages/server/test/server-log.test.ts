@@ -14,7 +14,7 @@ async function linesOf(json: boolean, write: (log: ServerLog) => void): Promise<
 
 const gone = { event: 'users-gone', server: asPublisherId('other') } as const
 
-test('an event about another server is logged under our own name', async (t) => {
+test('a log line about another server still has the name of the logging server in its "server" field', async (t) => {
   const [text] = await linesOf(false, (log) => {
     log.event(gone)
   })

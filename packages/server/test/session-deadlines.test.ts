@@ -74,11 +74,11 @@ function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [n
 const lossOf = (silentUntilMs: number, expiredSessions = 0): number =>
   lossesOf(silentUntilMs, expiredSessions)[0]![0]
 
-test('sessions end after one grace period if their server is dead, and after three if it is silent', (t) => {
+test('the root declares MQTT connections lost after 10 s if their server is known to be dead, and after 30 s if it is only silent', (t) => {
   t.deepEqual([lossOf(1_000), lossOf(Infinity)], [10_000, 30_000])
 })
 
-test('a server that returns after a silence has time to confirm its sessions', (t) => {
+test('when a silent server becomes reachable again, the root waits at least 4 s before it declares its MQTT connections lost', (t) => {
   for (const returnMs of [9_900, 15_000]) t.true(lossOf(returnMs) >= returnMs + 4_000)
 })
 

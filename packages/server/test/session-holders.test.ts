@@ -176,7 +176,7 @@ test('a client that changes servers before its last resumption has replicated st
   t.deepEqual(fixture.notices, [])
 })
 
-test('a server with a slow wall clock still gives a resumption a timestamp above those from the log or its parent', (t) => {
+test('a session resumed at a server with a slow wall clock still gets a later timestamp than every resumption that the server knows of', (t) => {
   const fixture = new Fixture()
   fixture.applyClaim(1, now + 50_000)
   t.is(fixture.resume(), now + 50_001)
@@ -204,7 +204,7 @@ test('sessions resumed in one event-loop turn are logged together, in entries of
   t.deepEqual(fixture.flush(), [])
 })
 
-test('a stale session claim that is logged after a newer one causes the newer one to be republished once', (t) => {
+test('if an older resumption of a session is logged after the newest one, the server logs the newest one again, once', (t) => {
   const fixture = new Fixture()
   const stamp = fixture.resume()
   fixture.flush()
@@ -218,7 +218,7 @@ test('a stale session claim that is logged after a newer one causes the newer on
   t.deepEqual(fixture.flush(), [])
 })
 
-test("if a server's claim to a session is truncated from the log, it publishes no second claim, because truncated entries are resent anyway", (t) => {
+test('if the entry that announces a resumed session is truncated, the server creates no second one, because truncated entries are resent anyway', (t) => {
   const fixture = new Fixture()
   const stamp = fixture.resume()
   fixture.flush()
@@ -231,7 +231,7 @@ test("if a server's claim to a session is truncated from the log, it publishes n
   t.is(fixture.flush().length, 1)
 })
 
-test('after its log restarts from a snapshot, a server logs its claim to each of its connected sessions again', (t) => {
+test('after installing a snapshot, a server announces in the log again which sessions are connected to it', (t) => {
   const fixture = new Fixture()
   fixture.begin('aaaaaaaa', other)
   const stamp = fixture.resume()
@@ -245,7 +245,7 @@ test('after its log restarts from a snapshot, a server logs its claim to each of
   ])
 })
 
-test("a server republishes its sessions if the log reports its own entries as lost, but not another server's", (t) => {
+test("a server announces its connected sessions again if the log declares its own entries lost, but not if they are another server's", (t) => {
   const fixture = new Fixture()
   const stamp = fixture.resume()
   fixture.flush()
@@ -257,7 +257,7 @@ test("a server republishes its sessions if the log reports its own entries as lo
   t.deepEqual(fixture.flush(), [[[session, stamp, 'aaaaaaaa']]])
 })
 
-test('a malformed session claim is ignored', (t) => {
+test('a malformed log entry about a resumed session is ignored, and disconnects no client', (t) => {
   const fixture = new Fixture()
   fixture.begin()
   for (const body of [

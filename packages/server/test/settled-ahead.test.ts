@@ -6,7 +6,7 @@ import test from 'ava'
 import { Group } from '#dist/core/broker/groups/group-rows.js'
 import { SettledAhead, type SettledAheadNeeds } from '#dist/core/broker/groups/settled-ahead.js'
 
-test("a job acknowledgement that is logged but not yet applied frees its worker's slot once, and is forgotten when the term ends", (t) => {
+test('a finished job frees capacity at its worker once, as soon as its result is logged and before it is applied, unless the term changes', (t) => {
   const settle = (outcome: string, ...indexes: number[]) =>
     Buffer.from(JSON.stringify([{ does: 'settle', group: 'g', member: 1, lease: 'l', outcome, indexes }]))
   const bodies = [settle('done', 1, 2), settle('done', 2, 9), settle('failed', 3)]

@@ -101,7 +101,7 @@ test('a server that stalls during shutdown asks the others for free slots again,
   t.deepEqual(redirected(server.effects), ['c', 'c', 'c', 'c'])
 })
 
-test('after a second stall, a leaving server closes its clients without a redirect', (t) => {
+test('a server that stalls twice while it looks for redirect targets during shutdown closes its clients without a redirect', (t) => {
   const server = parent(t)
   const again = dialled(answerAndStall(server, dialled(server.turn({ type: 'leave' }))))
   const effects = answerAndStall(server, again)

@@ -58,7 +58,7 @@ function newFile(t: ExecutionContext, content: string | Buffer): string {
   return join(folder, 'keys')
 }
 
-test('a JWKS is fetched once, again for a new kid, and again when it is stale', async (t) => {
+test('a JWKS is cached, and fetched again for an unknown key id (kid) or when the cache is stale', async (t) => {
   const { issuer, read, clock } = await serveKeys(t, [first.jwk, { kty: 'of the future' }])
   t.deepEqual(await Promise.all([read(first.sign()), read(first.sign())]), ['ann', 'ann'])
   t.is(await read('no token'), unknownKey)
@@ -72,7 +72,7 @@ test('a JWKS is fetched once, again for a new kid, and again when it is stale', 
   t.is(await read(first.sign()), unknownKey)
 })
 
-test('unknown kids cause a bounded number of fetches', async (t) => {
+test('tokens with unknown key ids (kid) cause a bounded number of JWKS fetches', async (t) => {
   const { issuer, read, clock } = await serveKeys(t, [first.jwk])
   for (let n = 0; n < 30; n++) t.is(await read(second.sign({}, { kid: `random ${n}` })), unknownKey)
   t.is(issuer.fetches, 3)
@@ -81,7 +81,7 @@ test('unknown kids cause a bounded number of fetches', async (t) => {
   t.is(await read(second.sign()), 'ann')
 })
 
-test('during an outage known keys work, and other tokens get a retryable error', async (t) => {
+test('while the JWKS endpoint is down, tokens signed with cached keys work, and others get a retryable error', async (t) => {
   const { issuer, read, clock, warnings } = await serveKeys(t, [first.jwk])
   const unavailable = { message: 'the keys for tokens cannot be loaded' }
   issuer.status = 503
@@ -119,7 +119,7 @@ test('every key in a key file is accepted, however the file was saved', async (t
   t.throws(() => readerAt(newFile(t, pem.slice(0, -40))), { message: /incomplete/ })
 })
 
-test('a file that is replaced by rename is noticed; a broken one leaves the keys in force', async (t) => {
+test('a JWT key file that is replaced by a rename is reloaded, and an invalid file leaves the previous keys in use', async (t) => {
   const file = newFile(t, first.pem)
   const { read, clock, warnings } = readerAt(file)
   renameSync(newFile(t, second.pem), file)

@@ -91,18 +91,18 @@ function skipsOf(server: ManualCore): unknown[] {
     .flatMap(({ body }) => JSON.parse(new TextDecoder().decode(body)) as unknown[])
 }
 
-test("if a snapshot no longer knows a queued entry's publisher, the server declares that publisher's earlier sequence numbers skipped", (t) => {
+test("if a queued entry's publisher has expired from a new snapshot, the server declares its earlier sequence numbers skipped so that the entry can be logged", (t) => {
   const server = backFromSleep([])
   t.deepEqual(skipsOf(server), [[sleeper, 2], 'expired'], 'only the queued publisher is restored')
   t.false(server.effects.some((effect) => effect.type === 'report' && effect.event.event === 'history-lost'))
   t.is(server.core.inspect().lastIndex, 50)
 })
 
-test('no sequence numbers are skipped if the snapshot still knows the publisher', (t) => {
+test("after installing a snapshot that still has a publisher's last sequence number, a server declares none of its numbers skipped", (t) => {
   t.deepEqual(skipsOf(backFromSleep([[sleeper, 2]])), [])
 })
 
-test('no sequence numbers are skipped if the snapshot is ahead of the queued entry', (t) => {
+test('a server discards a queued entry that a new snapshot already covers, and declares no sequence numbers skipped', (t) => {
   const server = backFromSleep([[sleeper, 7]])
   t.deepEqual(skipsOf(server), [])
   t.is(server.core.inspect().pendingCount, 0)

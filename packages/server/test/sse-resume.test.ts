@@ -66,7 +66,7 @@ test('an event stream of broadcasts sends an event id to resume from before its 
   t.deepEqual(await until(listen(t, server, { 'last-event-id': id }), 2), [2])
 })
 
-test('an orphan refuses to resume an event stream at a position that it has not reached', async (t) => {
+test('a server without a parent refuses to resume an event stream at a log position that it does not have', async (t) => {
   const gone = await serve(t)
   gone.kill()
   await gone.stopped
@@ -80,7 +80,7 @@ test('an orphan refuses to resume an event stream at a position that it has not 
   t.is(orphan.status().role, 'orphan')
 })
 
-test('after a gap the stream brings the current retained messages', async (t) => {
+test('an event stream that resumes after its missed messages were dropped gets a gap event and the current retained messages', async (t) => {
   const server = await serve(t, { retentionBytes: 65_536, historyBytes: 0 })
   await say(server, 'lamp&retain', 1)
   const first = listen(t, server, {}, '?subscribe=lamp')

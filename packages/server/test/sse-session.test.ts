@@ -38,7 +38,7 @@ function resume(lastId: string, liveFrom: number, answer: object = {}) {
   return { session, fields }
 }
 
-test("messages replayed beyond an event stream's position are not sent again as live messages after it resumes", (t) => {
+test('an event stream that reconnects during a replay does not get an already replayed message again as a live one', (t) => {
   const first = resume(`10.8.0 ${epoch}`, 20)
   first.session.message({ epoch, index: 12, publisher, n: 1, past: 'replayed' }, '12')
   t.deepEqual(first.fields('data'), ['12'])

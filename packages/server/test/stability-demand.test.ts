@@ -14,7 +14,7 @@ test('a client\'s wait for an "everywhere" acknowledgement is reported to the pa
   t.is(demand.upTo, 0, 'the entry has no index yet')
 })
 
-test('when a client asks for an "everywhere" acknowledgement, the root awaits the last entry that was ready to be ordered, and no later one', (t) => {
+test('when a client wants to know that all servers have its message, the root tracks the entries that were then ready to be logged, and no later ones', (t) => {
   const demand = new StabilityDemand()
   demand.placed(4, true)
   t.is(demand.upTo, 0, 'no client waits')
@@ -26,7 +26,7 @@ test('when a client asks for an "everywhere" acknowledgement, the root awaits th
   t.is(demand.upTo, 9, 'later entries are not waited for')
 })
 
-test('a child keeps the highest log index that awaits an "everywhere" acknowledgement, until its log is truncated or restarted', (t) => {
+test('a child remembers the highest log index that a client wants confirmed by all servers, until a truncation or snapshot lowers it', (t) => {
   const demand = new StabilityDemand()
   demand.learned(5)
   demand.learned(3)

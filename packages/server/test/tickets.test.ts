@@ -49,7 +49,7 @@ test("a login ticket lets every server verify one account's password without has
   t.false(others[1].proves('random', ann), 'it tests one guess only')
 })
 
-test("one user's logins evict only that user's tickets, and the table has a total limit", (t) => {
+test("the table of login tickets, which save password hashing, has a total limit and a per-user limit that evicts only that user's tickets", (t) => {
   const server = newCluster().addServer()
   const bob = { ...ann, username: 'bob' }
   server.announce([server.rowOf('of ann', ann)])
@@ -85,7 +85,7 @@ test("a server that starts from a snapshot asks the other servers for their clie
   t.is(late.nextDeadlineMs(), undefined)
 })
 
-test('malformed ticket entries are skipped', (t) => {
+test('a malformed log entry of login tickets is ignored', (t) => {
   const { append, addServer } = newCluster()
   addServer()
   for (const body of ['', 'null', '7', '{"tickets":7}', '{"tickets":[null,[],["ann",7]],"ticketsUpTo":"x"}'])

@@ -32,7 +32,7 @@ for (const medium of ['disk', 'memory'] as const)
     t.like(operatorOf(s).topics('kept/a'), [{ messages: 30, last: { cursor: reports[1]!.last!.cursor } }])
   })
 
-test('topics: after the default retention only those with a retained value remain', (t) => {
+test('topics: once their messages have expired, only topics with a retained message are still listed', (t) => {
   const { s, say } = mqttFixture({ retentionMs: 5_000 })
   say(publish('on', 1, { topic: 'lamp', ...retain }), publish('x'))
   t.is(operatorOf(s).topics().length, 2)
@@ -58,7 +58,7 @@ test('topics: subscribers count once each, without those that the ACLs deny', (t
   t.deepEqual(operatorOf(s).subscribers('d/a', 'd/c'), [1, 2])
 })
 
-test('topics: a level of the tree counts the topics below each node', (t) => {
+test('topics: listing one level of the topic tree gives the number of topics below each node', (t) => {
   const { s, say } = mqttFixture()
   say(...['a', 'a/b', 'a/c/d', 'a/c/e', 'ab', '/x'].map((topic) => publish('x', 1, { topic })))
   const level = (parent?: string) =>
@@ -88,7 +88,7 @@ test('messages: payloads are abbreviated, and binary ones are hexadecimal', (t) 
   ])
 })
 
-test('messages: pages reach back into the archive, and a poll gets only what is new', (t) => {
+test('messages: paging backwards reaches archived messages, and polling after a cursor returns only new ones', (t) => {
   const s = new HistoryCore()
   s.setPolicy('t/#', { messages: 1_000 })
   const all = [0, 1, 2].flatMap(() => s.publish((k) => `t/${k % 3}`, 40))

@@ -98,7 +98,7 @@ test('subscriptions start and end at positions that the server reports', async (
   t.deepEqual(await receivedUpTo(reader, 'end'), ['b: still'])
 })
 
-test('an idle reader is sent its position, and resumes from it', async (t) => {
+test('a subscriber without matching messages is sent the current log position, and can resume from it', async (t) => {
   const server = await serve(t)
   const features = ['topics', 'resume']
   const reader = new RawClient(t, server)
@@ -170,7 +170,7 @@ const refused: readonly (readonly [string, object, RegExp])[] = [
   ],
 ]
 for (const [title, command, words] of refused)
-  test(`a topics client that sends ${title} gets an error and is disconnected`, async (t) => {
+  test(`a client with the "topics" feature that sends ${title} gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const other = await logIn(t, server, { subscribe: ['a'] })
     const client = await logIn(t, server)

@@ -135,7 +135,7 @@ test('a message counts as replaced only if it was truncated and its sequence num
   t.is(never.truncation.replaced([], pendingRun('a', 2, 'other')), 0)
 })
 
-test('a truncated message that has left the outbound queue is not later reported as replaced by a different message', (t) => {
+test('once a truncated message has been logged again or declared lost, reusing its sequence number is not reported as replacing it', (t) => {
   const replaced = (fixture: Fixture): number => {
     fixture.queue.add(pendingRun('a', 2))
     return fixture.truncation.replaced(fixture.queue.take(a, 2, 1), pendingRun('a', 2, 'other'))

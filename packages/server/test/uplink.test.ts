@@ -214,7 +214,7 @@ test('truncated entries are resent to the parent unless the new log has them', (
   t.deepEqual(fixture.flush(), [[parent, 'UP', 1, 'a2']])
 })
 
-test('while a client is waiting, a server asks its parent once for an immediate acknowledgement, and asks a new parent again', (t) => {
+test('when a client waits for its message to be replicated, its server asks the parent once to acknowledge at once, and asks a new parent again', (t) => {
   const fixture = new Fixture()
   fixture.becomeChild('first')
   const isAwaited = (): (boolean | undefined)[] => {

@@ -12,7 +12,7 @@ test('chunks of any size are joined', (t) => {
     t.true(Buffer.concat(chunks(7, length)).equals(buffer.join(chunks(7, length))))
 })
 
-test('large writes share memory, except those that a socket still holds', (t) => {
+test('large writes reuse one buffer, unless a socket has yet to send its contents', (t) => {
   const buffer = new WriteBuffer()
   const sent = buffer.join(chunks(1))
   const waiting = buffer.join(chunks(2))

@@ -9,7 +9,7 @@ import { Cluster, settle } from './support/cluster.js'
 
 const patientMs = 60_000
 
-test('rooms, exceptions and flags select the receivers', async (t) => {
+test('to(), except(), local and broadcast select the right recipients across servers', async (t) => {
   const cluster = new Cluster(t)
   const nodes = await cluster.three()
   const clients = await cluster.clients(nodes)
@@ -119,7 +119,7 @@ test('namespaces are separate whatever their names, and so are prefixes', async 
   t.deepEqual(cluster.errors, [])
 })
 
-test('dynamic namespaces come and go, and may outnumber the filters of a connection', async (t) => {
+test("dynamic namespaces can be created and removed, in greater number than a JWP connection's limit on topic filters", async (t) => {
   const cluster = new Cluster(t, { cleanupEmptyChildNamespaces: true })
   const [a, b] = await cluster.three()
   for (const { io } of [a, b])
@@ -278,7 +278,7 @@ test('the server count includes Socket.IO servers that share one JWP connection'
   t.deepEqual(cluster.errors, [])
 })
 
-test('a request awaits the servers that started before it, and no later one', async (t) => {
+test('serverSideEmitWithAck waits for the Socket.IO servers that started before the call, and for no later one', async (t) => {
   const cluster = new Cluster(t)
   const connection = await cluster.connection()
   const start = (): Server => {

@@ -8,5 +8,5 @@ for (const [servers, recovery] of [
   [1, false],
   [3, true],
 ] as const)
-  test(`a program on ${servers} of JWP's adapters matches the in-memory adapter, recovery ${recovery}`, async (t) =>
+  test(`generated Socket.IO calls give the same results on ${servers} of JWP's adapters as on the in-memory adapter, recovery ${recovery}`, async (t) =>
     compareWithPeer(t, { Server, createAdapter }, { servers, recovery, peer: 'memory' }, 1))

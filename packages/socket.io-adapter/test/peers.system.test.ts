@@ -90,10 +90,10 @@ async function startRedis(t: ExecutionContext): Promise<NonNullable<Libraries['r
 for (const recovery of [false, true]) {
   for (const version of ['oldest', 'newest'] as const)
     for (const servers of [1, 3])
-      test(`${version} Socket.IO, servers ${servers}, recovery ${recovery}: programs match the in-memory adapter`, (t) =>
+      test(`${version} Socket.IO, servers ${servers}, recovery ${recovery}: generated calls give the same results as with the in-memory adapter`, (t) =>
         compareWithPeer(t, librariesOf(version), { servers, recovery, peer: 'memory' }, programs))
 
-  test(`three servers, recovery ${recovery}: programs match the Redis adapter`, async (t) => {
+  test(`three servers, recovery ${recovery}: generated Socket.IO calls give the same results as with the Redis adapter`, async (t) => {
     const libraries = { ...librariesOf('newest'), redisAdapter: await startRedis(t) }
     await compareWithPeer(t, libraries, { servers: 3, recovery, peer: 'redis' }, programs)
   })

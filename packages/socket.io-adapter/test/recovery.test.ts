@@ -149,7 +149,7 @@ test('forged ids and offsets do not recover, and leave the session to its client
   t.deepEqual(cluster.errors, [])
 })
 
-test('a session ends when it is disconnected on purpose, also while its client is away', async (t) => {
+test('a session cannot be recovered after the server disconnects its socket on purpose, even if the client was offline then', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const [present, away] = await cluster.clients([a, a] as const)
@@ -216,7 +216,7 @@ test('a Socket.IO server that has missed JWP messages reports that, and its clie
   t.true(clients[1].socket.connected)
 })
 
-test('a client that was disconnected while a Socket.IO server missed JWP messages does not recover, since the log may have been restored', async (t) => {
+test('a client cannot recover its session if any Socket.IO server missed JWP messages while the client was disconnected', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const [away, staying] = await cluster.clients([b, b] as const)

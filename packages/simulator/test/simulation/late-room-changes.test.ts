@@ -30,7 +30,7 @@ for (const [link, silenceLimitMs] of [
     ['leave', 'set'],
     ['set', 'leave'],
   ] as const)
-    test(`a room member's delayed "${late}" that arrives after its next "${then}" has no effect if the link ${link}`, (t) => {
+    test(`a room member's "${late}" that a partition delays does not undo its later "${then}" at another server, if the server link ${link}`, (t) => {
       const world = new World({ ...plan, timing: { silenceLimitMs } }, nodePlatform, [])
       world.advance(2_000)
       const ann = world.occupants[0]!

@@ -39,7 +39,7 @@ test('the checker allows one redelivery of a message as retained for each report
   t.deepEqual(violationsOf(live('a', 0), retained('a', 2), retained('a', 2)), [])
 })
 
-test('the checker rejects a retained redelivery that no new gap accounts for', (t) => {
+test('the checker reports a retained message that is delivered again unless the subscriber was told of missed messages in between', (t) => {
   t.deepEqual(violationsOf(live('a', 0), retained('a', 0)), [once, historyFirst])
   t.deepEqual(violationsOf(live('a', 1), retained('a', 1)), [once, historyFirst])
   t.deepEqual(violationsOf(retained('a', 1), retained('a', 1)), [once])

@@ -37,7 +37,7 @@ test.serial('with the json option, a simulation prints one object and nothing el
 })
 
 test.serial(
-  'the report says how much of each guarantee was checked, and why the rest was excused',
+  'the report says how many cases of each guarantee were checked, and why the others were exempt',
   async (t) => {
     const options = { firstSeed: 115, seeds: 1, faults: 'all' } as const
     const lines: string[] = []

@@ -34,7 +34,7 @@ for (const mix of ['processes', 'all'] as const) {
 
 test('a partition during a publish burst truncates the log in the middle of entries that share one buffer', (t) => {
   const plan = mutantPlanOf(
-    'a truncation in the middle of a run of entries loses the rest of the run',
+    'a log truncation inside a group of entries that share a buffer loses the removed entries instead of requeueing them',
   ) as WorldPlan
   t.true(runPlan(plan, nodePlatform).cutsInRuns.truncation > 0)
 })

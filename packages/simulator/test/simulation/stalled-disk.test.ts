@@ -75,7 +75,7 @@ test('in strict mode, a root does not commit alone while the disk of its only in
   t.true(pauseMs >= 6_000)
 })
 
-test('the root stays if all disks hang at once', (t) => {
+test('the root keeps its role if the disks of all servers hang at once', (t) => {
   const { violations, events } = run(star, { faults: [hang('s0'), hang('s1'), hang('s2')] })
   t.deepEqual(violations, [])
   t.deepEqual(

@@ -65,7 +65,7 @@ test('a root that has lost only the clock keeps its role', (t) => {
   t.true(commitsWithin(world, 300))
 })
 
-test('while the clock is down, the root resumes its term when a lost member returns', (t) => {
+test('while the clock server is down, a root that has lost an in-sync server commits again in the same term once that server returns', (t) => {
   const world = startCluster(3)
   world.clock.crash()
   world.server('s1')!.crash()
@@ -92,7 +92,7 @@ test('a server keeps its new parent while its link to the root is broken, and re
   t.true(world.advanceUntil(() => world.clock.record!.members.length === 4, 2_000))
 })
 
-test('a failover right after a partition is as fast as the first', (t) => {
+test('a second failover, right after a partition has healed, is as fast as the first', (t) => {
   const world = startCluster(3, { network: { latencyMs: [0.2, 1], jitter: 0.2, hasProxies: true } })
   const heal = cut(world, 's0', ['s1', 's2', 'clock'])
   t.true(commitsWithin(world, 1_700))

@@ -273,7 +273,7 @@ for (const balance of [true, false]) {
     })
 }
 
-test('a completed drain is reported as incomplete again while another server is paused', (t) => {
+test('a drained server is reported as no longer safe to stop while another server is paused and commits depend on it', (t) => {
   const cluster = new Cluster(3)
   const { world } = cluster
   const { core } = world.server('s2')!
@@ -352,7 +352,7 @@ test('a server with a shorter log is not promoted', (t) => {
   t.regex(cluster.promote('s2')!, /s1.* longer log/)
 })
 
-test('a server without a committing root knows that its backup may be stale', (t) => {
+test('a server that is cut off from the root reports that a backup taken from it may be stale', (t) => {
   const cluster = new Cluster(3)
   const { world } = cluster
   const heal = cluster.cut(['s2'], ['s0', 's1', 'clock'])
@@ -378,7 +378,7 @@ test("a server restored from a backup advises removing the old cluster's stored 
   t.regex(cluster.troubleOf('r0'), /restored.*remove its record/)
 })
 
-test('a root that restarts without its data waits for another member to take over, instead of trying to join itself', (t) => {
+test('a root that restarts without its data waits for another in-sync server to become root, instead of trying to join itself', (t) => {
   const cluster = new Cluster(2)
   cluster.crash('s0', 's1')
   cluster.world.startServer('s0', { losesDisk: true, isAlone: true })

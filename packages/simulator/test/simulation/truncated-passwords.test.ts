@@ -74,7 +74,7 @@ test('after a password change is truncated, the account checker still reports lo
   t.deepEqual(turn(here, ['red', 'green'], 'never logged'), accused)
 })
 
-test('the account checker does not excuse a password whose entry was truncated only at another server', (t) => {
+test("the account checker reports a login with a password that was never in this server's log, even if another server once had it", (t) => {
   const turn = checker()
   turn(elsewhere, ['red', 'green'], 'green')
   turn(elsewhere, ['red'], 'green')

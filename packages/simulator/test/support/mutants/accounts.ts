@@ -17,14 +17,15 @@ export const accountsMutants: readonly Mutant[] = [
     in: 'a-user-logs-in-at-a-lagging-server.json',
   },
   {
-    title: "servers ignore the announcement of a session's new holder",
+    title:
+      "a server keeps a session's old connection although the log says that another client has resumed the session",
     file: 'server/dist/core/broker/sessions/takeovers.js',
     from: 'if (order > 0)',
     to: 'if (false)',
     in: 'all',
   },
   {
-    title: 'all holders of a session share its sequence numbers',
+    title: 'different client instances that resume one session share its message sequence numbers',
     file: 'server/dist/core/broker/logins/numbered-sessions.js',
     from: ': publisherOf(id, mark)',
     to: ': publisherOf(id, undefined)',
@@ -45,21 +46,22 @@ export const accountsMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
-    title: 'a session resumes without its ticket',
+    title:
+      'a client discards its login ticket, so its password must be hashed again when it resumes its session',
     file: 'client/dist/core/own-secret.js',
     from: 'this.#ticket = ticket;',
     to: ';',
     in: 'people',
   },
   {
-    title: 'a ticket outlives a password change',
+    title: 'a login ticket, which saves hashing the password, stays valid after a password change',
     file: 'server/dist/core/broker/logins/tickets.js',
     from: 'ticket, username, verifier, secret]',
     to: 'ticket, username, secret]',
     in: 'people',
   },
   {
-    title: 'a renewal does not extend the login',
+    title: 'renewing a token does not postpone the expiry of the login',
     file: 'server/dist/core/broker/logins/login-renewal.js',
     from: 'loginEnds.begin(client);',
     to: '',
@@ -73,7 +75,7 @@ export const accountsMutants: readonly Mutant[] = [
     in: 'tokens',
   },
   {
-    title: 'one expired token ends the connection',
+    title: 'a client gives up after one expired token instead of calling its token function again',
     file: 'client/dist/core/login.js',
     from: 'options.hasTokenFunction === true',
     to: 'false',

@@ -10,7 +10,7 @@ export const deliveryMutants: readonly Mutant[] = [
     in: 'none',
   },
   {
-    title: 'plain clients get duplicates after a truncation',
+    title: 'clients without protocol extensions get duplicates after a log truncation',
     file: 'server/dist/core/broker/delivery/stream-reader.js',
     from: 'const had = stream.had?.get(run.publisher) ?? 0;',
     to: 'const had = 0;',

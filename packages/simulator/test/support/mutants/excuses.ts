@@ -20,7 +20,8 @@ const smallShare = {
 
 const faults: readonly Omit<Mutant, 'in'>[] = [
   {
-    title: 'a merge discards acknowledged messages within the retention, and logs a skip',
+    title:
+      'when a partition heals, acknowledged messages that are still in the log are declared lost instead of being appended again',
     file: 'server/dist/core/replication/log/truncation.js',
     from: 'return this.#requeue(this.#withOutcomes(removed, isAnyCommitted));',
     to: `const messages = removedApplied.filter(({ kind }) => kind === 'activity');
@@ -48,11 +49,12 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     ...everyHeirTakesOver,
   },
   {
-    title: 'two servers both become root shortly before a root dies with its in-sync children',
+    title:
+      'two servers both become root, in a run where a root and its in-sync children die shortly afterwards',
     ...everyHeirTakesOver,
   },
   {
-    title: 'a server takes over without waiting for the others after a brief outage',
+    title: 'after a brief outage, a server becomes root without waiting for the other servers to return',
     file: 'server/dist/core/replication/tree/election.js',
     from: 'if (ageMs > waitMs)',
     to: 'if (allGone && freshAloneMs === 0 || ageMs > waitMs)',
@@ -74,25 +76,27 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'I3 one order',
   },
   {
-    title: 'a message is acknowledged as held with one copy, between a partition and a second crash',
+    title:
+      'a message is acknowledged as replicated ("held") while only one server has it, between a partition and a second crash',
     file: 'server/dist/core/replication/log/uplink.js',
     from: 'this.needs.wallClock.published(run.publisher, run.firstN);',
     to: 'this.needs.wallClock.published(run.publisher, run.firstN); this.needs.host.publishers.held([run.publisher, run.firstN, run.count]);',
     breaks: 'held messages survive',
   },
   {
-    title: 'a backlog expires at half the backlog age',
+    title: 'undelivered messages expire after half of --backlog-age',
     file: 'server/dist/core/broker/history/eviction/rules.js',
     from: 'this.expiredUpTo(Math.max(retentionMs, backlogMs))',
     to: 'this.expiredUpTo(backlogMs / 2)',
     breaks: 'a device gets what it has subscribed to for good',
   },
   {
-    title: "a user's backlog keeps a quarter of its quota",
+    title: "a user's undelivered messages are evicted at a quarter of their quota",
     ...smallShare,
   },
   {
-    title: 'a backlog is cut short before a disk is damaged',
+    title:
+      "a user's undelivered messages are evicted too early, in a run where a disk is damaged only afterwards",
     ...smallShare,
   },
   {
@@ -100,42 +104,44 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     ...smallShare,
   },
   {
-    title: 'a durable subscription keeps a quarter of its quota',
+    title: "a durable subscription's undelivered messages are evicted at a quarter of their quota",
     file: 'server/dist/core/broker/history/eviction/rules.js',
     from: 'this.backlogBytes = quotas.backlogBytes;',
     to: 'this.backlogBytes = quotas.backlogBytes / 4;',
     breaks: 'a device gets what it has subscribed to for good',
   },
   {
-    title: 'the history evicts pending messages before it is full',
+    title: 'the history evicts undelivered messages before it reaches its size limit',
     file: 'server/dist/core/broker/history/eviction/eviction.js',
     from: 'options.limits.historyBytes ?? byDefault',
     to: 'options.limits.historyBytes / 8',
     breaks: 'a device gets what it has subscribed to for good',
   },
   {
-    title: 'a device is forgotten at three quarters of the backlog age',
+    title: "an offline device's subscriptions are deleted after three quarters of --backlog-age",
     file: 'server/dist/core/broker/durable/absent-devices.js',
     from: 'const limitMs = Math.max',
     to: 'const limitMs = 0.75 * Math.max',
     breaks: 'a device keeps its subscriptions',
   },
   {
-    title: 'a device loses its subscriptions after it was served from a diverged log',
+    title:
+      'a device loses its durable subscriptions, in a run where it was earlier connected to a server whose log had diverged',
     file: 'server/dist/core/broker/logins/welcome.js',
     from: '{ durable: durable.map(([filter]) => filter) }',
     to: '{}',
     breaks: 'a device keeps its subscriptions',
   },
   {
-    title: 'a backlog omits its first entries after the user was served from a diverged log',
+    title:
+      'a returning user misses its first undelivered messages, in a run where it was earlier connected to a server whose log had diverged',
     file: 'server/dist/core/broker/durable/backlog.js',
     from: 'after: Math.min(from, now), skippedRanges: []',
     to: 'after: Math.min(from + 3, now), skippedRanges: []',
     breaks: 'who was connected gets it',
   },
   {
-    title: 'confirmations are ignored while another link is slow',
+    title: "a server ignores a client's delivery confirmations, in a run where an unrelated link is slow",
     file: 'server/dist/core/broker/presence/presence-tracker.js',
     from: 'Math.min(confirmed ?? 0, written)',
     to: '0',
@@ -156,7 +162,8 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'late subscribers get all requested history, in order',
   },
   {
-    title: 'an MQTT session overflows within its quota beside a busy topic',
+    title:
+      'an MQTT session is ended for overflow although its backlog is within its quota, in a run where another topic is busy',
     file: 'server/dist/core/broker/history/eviction/expiry.js',
     from: '< rules.backlogBytes',
     to: '< rules.backlogBytes / 8',

@@ -3,14 +3,14 @@ import type { Mutant } from './mutant.js'
 
 export const groupsMutants: readonly Mutant[] = [
   {
-    title: 'jobs that this server has evicted are not read from the others',
+    title: "a server does not fetch a consumer group's jobs from other servers after evicting its own copies",
     file: 'server/dist/core/broker/history/reading/reader.js',
     from: "!remoteReads.isPossible(asks === 'known')",
     to: 'true',
     in: 'groups',
   },
   {
-    title: 'the jobs of a lost member are dropped',
+    title: 'the unfinished jobs of a lost worker are dropped instead of being reassigned',
     file: 'server/dist/core/broker/groups/groups.js',
     from: "['l', key], waiting)",
     to: "['l', key], isLost ? undefined : waiting)",
@@ -59,7 +59,7 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'a-worker-crash-leaves-many-suspect-jobs.json',
   },
   {
-    title: 'members are not told of missed jobs',
+    title: "a consumer group's workers are not told that jobs were evicted before they could run",
     file: 'server/dist/core/broker/groups/members.js',
     from: 'group.row.missed > membership.missed',
     to: 'false',
@@ -73,7 +73,8 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'groups',
   },
   {
-    title: 'a member that still runs lost jobs gets more than its concurrency',
+    title:
+      'a worker that is still running jobs whose leases it has lost gets more jobs than its concurrency limit',
     file: 'server/dist/core/broker/groups/members.js',
     from: 'jobs.size + indexes.length > capacity',
     to: 'false',

@@ -10,14 +10,14 @@ export const historyMutants: readonly Mutant[] = [
     in: 'history',
   },
   {
-    title: 'a page that lacks messages reports no gap',
+    title: 'a page of history results reports no gap although messages in its range were removed',
     file: 'server/dist/core/broker/history/reading/reader.js',
     from: "losses.isIncomplete(this.#current.selection, after, before) ? 'removed' : undefined",
     to: 'undefined',
     in: 'history',
   },
   {
-    title: 'a flood evicts quiet topics',
+    title: 'a flood of messages on other topics evicts the history of quiet topics',
     file: 'server/dist/core/broker/history/eviction/rules.js',
     from: 'newer.bytes < this.shareBytes',
     to: 'false',
@@ -52,7 +52,7 @@ export const historyMutants: readonly Mutant[] = [
     in: 'history',
   },
   {
-    title: 'pages ignore a byte limit',
+    title: "history queries ignore a retention policy's byte limit",
     file: 'server/dist/core/broker/history/reading/history.js',
     from: 'policy === undefined ? 0 : this.policyEnds.of(policy)',
     to: '0',
@@ -73,7 +73,7 @@ export const historyMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'a session that has overflowed is resumed',
+    title: 'an MQTT session is resumed although its backlog overflowed and lost messages',
     file: 'server/dist/core/broker/history/loss/losses.js',
     from: 'reliableOnly ? row.removedReliableIndex',
     to: 'reliableOnly ? 0',
@@ -101,14 +101,14 @@ export const historyMutants: readonly Mutant[] = [
     in: 'history',
   },
   {
-    title: 'a deny rule is forgotten once it has left the log',
+    title: 'an ACL deny rule no longer hides the history of its time once its log entry is compacted away',
     file: 'server/dist/core/broker/acl/earlier-verdicts.js',
     from: "row.may !== 'subscribe'",
     to: 'true',
     in: 'history',
   },
   {
-    title: 'every page reports a gap',
+    title: 'every page of history results reports missing messages, even if it is complete',
     file: 'server/dist/core/broker/delivery/pages.js',
     from: "isStale ? 'removed' : undefined",
     to: "'removed'",

@@ -12,14 +12,14 @@ export const livenessMutants: readonly Mutant[] = [
     in: 'strict-outages',
   },
   {
-    title: 'a root that too few servers reach stays root',
+    title: 'a root stays root although too few servers can reach it for it to commit',
     file: `${folder}/strict/blocked-root.js`,
     from: ': this.#invitingUntilMs;',
     to: ': undefined;',
     in: 'strict-outages',
   },
   {
-    title: 'a root resumes its term although a member can take over',
+    title: 'a root that has stepped down resumes its term although another in-sync server could become root',
     file: `${folder}/strict/blocked-root.js`,
     from: ' && mayClaim !== true',
     to: '',
@@ -54,7 +54,7 @@ export const livenessMutants: readonly Mutant[] = [
     in: 'outages',
   },
   {
-    title: 'connection times from a partition stretch the next election',
+    title: 'slow connection times measured during a partition lengthen the timeouts of the next election',
     file: `${folder}/tree/parent-search.js`,
     from: 'retry.reset(why.first);',
     to: '',

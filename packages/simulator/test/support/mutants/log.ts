@@ -52,7 +52,8 @@ export const logMutants: readonly Mutant[] = [
     in: 'disk',
   },
   {
-    title: 'a merge logs no skip for dropped entries that only one side had',
+    title:
+      'when a partition heals, entries that only one side had, and has compacted away, are not declared lost in the log',
     file: 'server/dist/core/replication/log/snapshot-install.js',
     from: 'this.#skipLostEntries(onlyOurs, active, origin);',
     to: '',
@@ -94,14 +95,16 @@ export const logMutants: readonly Mutant[] = [
     in: 'logins-in-dropped-history.json',
   },
   {
-    title: 'a truncation in the middle of a run of entries loses the rest of the run',
+    title:
+      'a log truncation inside a group of entries that share a buffer loses the removed entries instead of requeueing them',
     file: 'server/dist/core/replication/log/kept-runs.js',
     from: 'removed.push(run.slice(end - first + 1));',
     to: '',
     in: 'a-partition-splits-a-run-of-entries.json',
   },
   {
-    title: 'retention keeps a whole run of entries when it should drop a part',
+    title:
+      'retention keeps a whole group of log entries that share a buffer when it should drop the older ones',
     file: 'server/dist/core/replication/log/kept-runs.js',
     from: 'this.#runs[this.#dead] = kept.slice(run.count);',
     to: 'this.#runs[this.#dead] = kept;',
@@ -122,21 +125,24 @@ export const logMutants: readonly Mutant[] = [
     in: 'a-root-is-paused-with-prefetched-timestamps.json',
   },
   {
-    title: 'an event-loop turn with only messages does not update the timer for replication acknowledgements',
+    title:
+      "after an event-loop turn with only message traffic, a parent sets no timer for acknowledging its children's batches",
     file: 'server/dist/core/replication/create-replication.js',
     from: '...ifStrict(components),\n    components.sequencer,\n    components.receipts,',
     to: '...ifStrict(components), components.sequencer,',
     in: 'processes',
   },
   {
-    title: 'the root orders the entries of an expired publisher again',
+    title:
+      "the root logs a publisher's resent messages a second time once that publisher's session has expired",
     file: 'server/dist/core/replication/log/number-restoration.js',
     from: 'host.expiredPublishers.duplicatesUpTo(publisher)',
     to: '0',
     in: 'absences',
   },
   {
-    title: "restoring an expired publisher's sequence number is reported as message loss",
+    title:
+      'when a publisher returns after its session has expired, its earlier messages are wrongly reported as lost',
     file: 'server/dist/core/replication/log/number-restoration.js',
     from: 'skip(fresh, restoring)',
     to: 'skip(fresh)',

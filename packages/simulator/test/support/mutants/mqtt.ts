@@ -7,7 +7,7 @@ const sessions = 'server/dist/core/broker/mqtt-sessions/persistent-sessions.js'
 
 export const mqttMutants: readonly Mutant[] = [
   {
-    title: 'MQTT: a server that wakes handles an abandoned CONNECT',
+    title: 'MQTT: after a pause, a server handles a CONNECT that its client has already abandoned',
     file: 'server/dist/core/protocols/mqtt/stale-input.js',
     from: 'const staleForMs = 2_000',
     to: 'const staleForMs = 0',
@@ -22,7 +22,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: PUBCOMP does not wait for the committed release',
+    title: "MQTT: PUBCOMP is sent before the client's PUBREL is committed to the log",
     file: receiving,
     from: "[{ type: 'pubcomp', id }, pending]",
     to: "[{ type: 'pubcomp', id }, noWait]",
@@ -50,7 +50,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: PUBREL does not wait for the committed PUBREC',
+    title: "MQTT: PUBREL is sent before the client's PUBREC is committed to the log",
     file: sending,
     from: "{ type: 'pubrel', id }, this.needs.logProgress()",
     to: "{ type: 'pubrel', id }, (this.needs.logProgress(), noWait)",
@@ -58,7 +58,7 @@ export const mqttMutants: readonly Mutant[] = [
   },
   {
     // Ids rotate through 65,535 values, so the mutant must also pick this one next.
-    title: 'MQTT: an id is reused before the committed PUBCOMP',
+    title: 'MQTT: a packet id is reused before its PUBCOMP is committed to the log',
     file: sending,
     from: 'this.#retired.set(id, this.needs.logProgress())',
     to: 'this.needs.logProgress(), (this.#lastId = id - 1)',
@@ -110,7 +110,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: a resumed session gets what it acknowledged out of order',
+    title: 'MQTT: a resumed session is sent messages again that it had acknowledged out of order',
     file: 'server/dist/core/protocols/mqtt/session.js',
     from: 'message.index > this.sending.settledUpTo',
     to: 'true',
@@ -118,7 +118,8 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: "MQTT: a server's shared delivery watermark advances a session past an unacknowledged message",
+    title:
+      'MQTT: the delivery progress that a server logs for all its sessions moves one of them past an unacknowledged message',
     file: 'server/dist/core/protocols/mqtt/session.js',
     from: 'watermark <= this.mark',
     to: 'true',
@@ -126,7 +127,8 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: a session takeover forgets the delivery watermark',
+    title:
+      'MQTT: a session takeover ignores the progress that the old server logged for all its sessions, so acknowledged messages repeat',
     file: sessions,
     from: '{ mark: this.markOf(key),',
     to: "{ mark: this.get(key, 'p').mark,",
@@ -134,7 +136,8 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: UNSUBSCRIBE returns the shared messages in flight',
+    title:
+      'MQTT: UNSUBSCRIBE from a shared subscription requeues in-flight messages that the client can still acknowledge',
     file: 'server/dist/core/protocols/mqtt/shares.js',
     from: 'membership.jobs.size > 0',
     to: 'false',

@@ -31,7 +31,8 @@ export const presenceMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
-    title: "a user's connected period does not end when the user disconnects",
+    title:
+      "a user's backlog treats messages published after it disconnected as if it had still been connected",
     file: 'server/dist/core/broker/durable/consumer-offsets.js',
     from: 'upTo === openEnd ? index : upTo',
     to: 'upTo',
@@ -122,14 +123,16 @@ export const presenceMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
-    title: "a durable filter that the client has not resubscribed to advances with its device's cursor",
+    title:
+      'a client confirms the messages of a durable subscription that its application has not reopened yet',
     file: 'client/dist/core/cursors.js',
     from: 'position === undefined && filterMatches(filter, topic)',
     to: 'false',
     in: 'people',
   },
   {
-    title: "a new durable filter starts beyond its device's cursor",
+    title:
+      'a new durable subscription starts at the current log position instead of after the last message that its device confirmed',
     file: 'server/dist/core/broker/durable/backlog.js',
     from: 'confirmedUpTo: from',
     to: 'confirmedUpTo: now',

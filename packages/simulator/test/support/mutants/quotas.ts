@@ -7,7 +7,7 @@ const quota = 'server/dist/core/broker/quotas/quota.js'
 
 export const quotaMutants: readonly Mutant[] = [
   {
-    title: 'quotas: the heaviest user may take everything',
+    title: 'quotas: one user may fill a whole quota, leaving no reserve for other users',
     file: quota,
     from: '(timesFree * free - own + slack) / (timesFree + 1)',
     to: 'free',

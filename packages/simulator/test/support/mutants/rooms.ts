@@ -31,21 +31,22 @@ export const roomsMutants: readonly Mutant[] = [
     in: 'rooms',
   },
   {
-    title: 'a watcher keeps the members that left while it was away',
+    title: 'a client that watches a room still lists the members that left while it was disconnected',
     file: 'client/dist/core/room-watches.js',
     from: '[...left, ...members]',
     to: '[...members]',
     in: 'rooms',
   },
   {
-    title: 'a late change of a room member takes effect',
+    title: "a delayed update of a room member's presence overwrites a newer one",
     file: 'server/dist/core/broker/retention/retained.js',
     from: 'if (replaces !== undefined &&',
     to: 'if (false &&',
     in: 'rooms',
   },
   {
-    title: 'a returning server keeps its queued changes of room members',
+    title:
+      'a server that rejoins the cluster still publishes the outdated room presence updates in its queue',
     file: 'server/dist/core/broker/rooms/room-members.js',
     from: 'withdrawStaleChanges(this.needs);',
     to: '',

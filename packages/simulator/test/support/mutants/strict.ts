@@ -40,21 +40,22 @@ export const strictMutants: readonly Mutant[] = [
     in: 'strict-processes',
   },
   {
-    title: 'an unanswered write of the cluster record counts as not applied',
+    title:
+      'a root assumes that its change to the in-sync set was not stored if the clock server does not answer',
     file: `${folder}/strict/member-set.js`,
     from: 'record.version >= this.#pending.version',
     to: '(record.version >= this.#pending.version || arbiter.nextDeadlineMs() === undefined)',
     in: 'strict-processes',
   },
   {
-    title: 'a server follows a lower term',
+    title: 'a server accepts a root whose term is lower than its own',
     file: `${folder}/strict/strict-mode.js`,
     from: 'return { member, cluster, term: state.term };',
     to: 'return { member, cluster, term: 0 };',
     in: 'its plan',
   },
   {
-    title: 'compare-and-set ignores what is ordered and not yet applied',
+    title: 'compare-and-set ignores writes that are in the log but not yet applied',
     file: 'server/dist/core/broker/retention/conditions.js',
     from: '        this.#scan();\n',
     to: '',

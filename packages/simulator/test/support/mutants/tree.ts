@@ -17,7 +17,7 @@ export const treeMutants: readonly Mutant[] = [
     in: 'an-emptied-root-is-flooded.json',
   },
   {
-    title: 'an empty peer founds a cluster without the answers of the others',
+    title: 'a server with a peer list and no data starts a new cluster before all its peers have answered',
     file: 'server/dist/core/replication/tree/peers.js',
     from: 'missing.length > 0',
     to: 'false',
@@ -38,7 +38,7 @@ export const treeMutants: readonly Mutant[] = [
     in: 'processes',
   },
   {
-    title: 'the side with the longer log loses the merge',
+    title: 'when two trees merge, the one with the shorter log wins instead of the one with the longer log',
     file: 'server/dist/core/replication/tree/merging.js',
     from: 'return commit.rankedLength < other.length;',
     to: 'return commit.rankedLength > other.length;',
