@@ -58,7 +58,10 @@ interface Site {
   readonly witness: Connection
 }
 
-/** a ── b, a ── c, a ── d, each behind a relay, with a client at each that talks to its own server directly. */
+/**
+ * A root and three children, linked through relays that can drop traffic. Each server has one client, which bypasses
+ * the relay.
+ */
 class PartitionedCluster {
   readonly #cluster = new BenchCluster()
   readonly #sites: Site[] = []

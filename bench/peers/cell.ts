@@ -1,4 +1,7 @@
-/** One measurement, in a process of its own: `node cell.js row-id options`. Prints what it found as one line of JSON. */
+/**
+ * Runs one workload against one system, in its own process: `node cell.js row-id options`. Prints the result as one
+ * line of JSON.
+ */
 import { rows } from './rows.js'
 import type { CellOptions, Outcome } from './workloads/workload.js'
 

@@ -24,7 +24,7 @@ export interface Use {
   readonly residentMb: number
 }
 
-/** What every cell reports. Percentages are of one core. */
+/** The CPU and memory use that every benchmark run reports. Percentages are of one core. */
 export interface UseFigures {
   readonly residentMb: number
   readonly serverCpuPct: number

@@ -1,4 +1,4 @@
-/** What is measured: each row is one workload, with the systems that it is measured for side by side. */
+/** Defines the benchmarks. Each one (a row) is a workload, with the systems to compare on it. */
 import type { Measured } from './system.js'
 import { openBrokers } from './systems/open-brokers.js'
 import { fleets } from './systems/fleets.js'

@@ -1,4 +1,4 @@
-/** What a system has to offer so that it can be measured beside the others. */
+/** The interfaces that a broker or clock must implement to be compared in the benchmarks. */
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { PeerProcesses, Shape } from './peer-processes.js'

@@ -1,4 +1,7 @@
-/** From cells to a table: medians with their spread, and ratios of cells that ran in the same round. */
+/**
+ * Summarises benchmark runs as a table: each system's medians with their spread, and the ratios between systems that
+ * were measured in the same round.
+ */
 import { spreadOf, type Spread } from '../spread.js'
 import type { CellResult } from './cell.js'
 import type { Column, Row } from './rows.js'

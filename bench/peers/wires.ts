@@ -147,7 +147,7 @@ export function natsWire({ publishes, reads, replyTo }: NatsSubjects): Wire {
         let to = at
         while (to < end && bytes[to] !== newline) to++
         if (to >= end) return at
-        if (bytes[at] === 0x4d /* MSG */) {
+        if (bytes[at] === 0x4d /* the M of MSG */) {
           const length = numberBefore(bytes, to - 2)
           const next = to + 1 + length + crlf.length
           if (next > end) return at
@@ -258,7 +258,7 @@ export function redisPublisherWire(channel: string): Wire {
   }
 }
 
-/** One number per answer, with `before` bytes in front of it and `after` behind its digits. */
+/** A protocol codec for responses that each consist of `before` bytes, a decimal number, and `after` more bytes. */
 export function numberWire(before: number, after: number, onNumber: (value: number) => void): Wire {
   return {
     hello: (connection) => connection.ready(),

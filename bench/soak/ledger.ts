@@ -75,7 +75,10 @@ export class Ledger {
     return missing
   }
 
-  /** Removes streams that ended long enough ago, and counts their missing messages as lost. */
+  /**
+   * Stops tracking the sequences of messages whose publishing ended long enough ago. Their acknowledged messages that
+   * have not arrived count as lost.
+   */
   settle(nowMs: number): void {
     for (const [name, { safe, seen, endedMs = Infinity }] of this.#streams) {
       const missing = [...seen.values()].reduce((sum, had) => sum + Math.max(0, safe - had), 0)

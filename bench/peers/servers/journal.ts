@@ -1,4 +1,7 @@
-/** The baseline's disk: one write and one fsync at a time, for all that has arrived since the previous one. */
+/**
+ * A write-ahead journal for the minimal baseline servers. Data that arrives during one fsync is batched into the next
+ * write and fsync.
+ */
 import { fdatasync, openSync, writevSync } from 'node:fs'
 
 /** The file is overwritten from its start after this many bytes. */

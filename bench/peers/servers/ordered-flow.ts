@@ -65,7 +65,7 @@ export class OrderedFlow {
     }).listen({ port: options.port, host: '127.0.0.1', backlog: 4_096 })
   }
 
-  /** Orders a run of `count` messages. */
+  /** Submits a batch of `count` messages to be ordered and replicated. */
   submit(bytes: Buffer, count: number): void {
     this.#ready.push(bytes)
     this.#readyCount += count

@@ -9,7 +9,10 @@ import { Journal } from './journal.js'
 import { OrderedFlow, readUnits } from './ordered-flow.js'
 
 const { connect, connack, publish, puback, subscribe, suback } = packetTypes
-/** A record in a block is its server's port, its client's number there, its length, and the PUBLISH packet. */
+/**
+ * The size of the header before each replicated PUBLISH packet. It holds the port of the publisher's server, the
+ * publisher's number at that server, and the length.
+ */
 const recordHead = 8
 const [portText, role = '', neighbourPort, journalPath] = process.argv.slice(2)
 const port = Number(portText)
@@ -21,7 +24,7 @@ interface Client {
 
 const clients: Client[] = []
 const subscribers = new Map<string, Client>()
-/** This turn's records. */
+/** Buffers the PUBLISH packets received in this event-loop turn, each behind its header. */
 let records = Buffer.allocUnsafe(1_048_576)
 let [recordsStart, recordsEnd, recordCount] = [0, 0, 0]
 

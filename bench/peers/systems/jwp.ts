@@ -126,7 +126,7 @@ export async function startCluster(
         ...(cpuProfiles === undefined ? [] : profileFlags(cpuProfiles, server)),
         ...[jwpFile, 'server', '-lp', String(port), '-ms', `secret${server}`],
         ...joinFlags,
-        // All clients of a cell come from one address.
+        // Raise the per-address limit, because all of the benchmark's clients connect from one address.
         ...['--max-connections-per-address', '20000'],
         ...flagsOf(server, folder),
       ],

@@ -1,4 +1,6 @@
-/** MQTT brokers for the rows with random traffic: JWP, its baseline and Mosquitto, all without logins. */
+/**
+ * The MQTT brokers for the random-traffic workloads: JWP, a minimal baseline server and Mosquitto, all without logins.
+ */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { whyNotOnPath, type OpenBroker } from '../system.js'

@@ -30,7 +30,7 @@ export async function fanOut(options: CellOptions): Promise<Outcome> {
     )
     const publisher = await system.connect(processes, servers - 1, 'p00', 'publisher')
     const plain = template(padBytes)
-    /** How many readers have each block. */
+    /** For each block of published messages, the number of readers that have received all of it. */
     const have: number[] = []
     let sent = 0
     let isPublishing = true

@@ -1,4 +1,7 @@
-/** MQTT devices with topics of their own: a connect storm, full load, and the kill of a server; or their memory. */
+/**
+ * Workloads in which each MQTT device has its own topics. One measures a connect storm, full load and the recovery from
+ * a killed server. The other measures server memory per subscription.
+ */
 import { pause, until } from '../../processes.js'
 import { bottleneck, figuresOf, watchUse } from '../machine-use.js'
 import { Device } from '../mqtt-device.js'

@@ -1,4 +1,7 @@
-/** A fleet that is too large for one load process: a steady rate, and half way through, kill -9 of the root. */
+/**
+ * A workload with more MQTT devices than one load generator process can run. They publish at a steady rate, and the
+ * root is killed halfway through.
+ */
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { pause } from '../../processes.js'

@@ -12,7 +12,10 @@ export interface Reader {
   readonly probers: Set<number>
 }
 
-/** Handles a received payload. `found` is the offset of its first key, for `sentUsOf`. */
+/**
+ * Handles a received benchmark message. `found` is the offset in `bytes` of the message body's first JSON key, which
+ * `sentUsOf` needs to locate the send time.
+ */
 export type OnActivity = (publisher: number, seq: number, bytes: Buffer, found: number) => void
 
 /** @param probers the number of probing clients */

@@ -15,7 +15,10 @@ export function writerUpTo(end: number): DataView {
   return view
 }
 
-/** Short copies share a buffer, since a buffer of its own costs more than the copy. */
+/**
+ * The size of the pool from which `written` allocates short results, since a separate buffer for each would cost more
+ * than copying the bytes.
+ */
 const poolBytes = 8_192
 let pool = new Uint8Array(poolBytes)
 let pooled = 0
@@ -34,7 +37,7 @@ export function pooledBytes(length: number): Uint8Array {
   return new Uint8Array(messagePool, (messagePooled += length) - length, length)
 }
 
-/** A copy of what was written. */
+/** A copy of the first `end` bytes of the scratch buffer. */
 export function written(end: number): Uint8Array {
   if (end > poolBytes / 16) return bytes.slice(0, end)
   if (pooled + end > poolBytes) {

@@ -300,7 +300,7 @@ export type ClientCommand =
       readonly id: number
       readonly topic: string
       readonly state?: unknown
-      /** How long the member stays after its connection has dropped. */
+      /** How long the client remains in the room after its connection has dropped. */
       readonly graceMs?: number
     }
   | { readonly command: 'LEAVE_ROOM'; readonly id: number; readonly topic: string }
@@ -479,7 +479,10 @@ export type ServerCommand =
       /** How many activities, of any topic, were dropped during the replay. */
       readonly missed?: number
     }
-  /** Directly follows a page's messages. `more`: there are further ones in the direction of the request. */
+  /**
+   * Ends a page of history, directly after its messages. `more` is true if further messages exist in the requested
+   * direction.
+   */
   | {
       readonly command: 'HISTORY_END'
       readonly id: number

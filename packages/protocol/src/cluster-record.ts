@@ -5,10 +5,16 @@
 import type { ServerId } from './ids.js'
 import { count, flag, list, maybe, oneOf, port, record, text, type Check } from './shape.js'
 
-/** Identifies a data folder, by the id of the first server run that used it in strict mode. */
+/**
+ * Identifies a strict cluster's server across restarts, for as long as it keeps its data folder. It is the id of the
+ * first server process that used the folder in strict mode.
+ */
 export type MemberId = ServerId
 
-/** The record changes only by compare-and-set on `version`. */
+/**
+ * A strict cluster's term, root and in-sync servers, as stored by the clock server. It changes only by compare-and-set
+ * on `version`.
+ */
 export interface ClusterRecord {
   /** The SHA-256 of the cluster's key, which only its servers know. */
   readonly cluster: string
@@ -21,8 +27,8 @@ export interface ClusterRecord {
     readonly port: number
   }
   /**
-   * The in-sync members, each of which has every committed entry. The list is emptied if the clock turns out to have
-   * reverted to an older record. No server may then become root until an operator promotes one.
+   * The in-sync servers, each of which has every committed entry. The list is emptied if the clock server turns out to
+   * have lost recent updates to it. No server may then become root until an operator promotes one.
    */
   readonly members: readonly MemberId[]
   /**
@@ -34,10 +40,13 @@ export interface ClusterRecord {
 
 export interface RecordWrite {
   readonly key: string
-  /** The expected version, or 0 if the record must not exist yet. */
+  /** The version that the stored cluster record must have, or 0 if none may exist yet. */
   readonly ifVersion: number
   readonly record: ClusterRecord
-  /** Authorises creating the record (`ifVersion` 0): the hash of `recordProofText` for the server's secret. */
+  /**
+   * Proves that the server knows the secret needed to create the cluster record (`ifVersion` 0). It is the hash of
+   * `recordProofText` for that secret.
+   */
   readonly proof?: string | undefined
 }
 
@@ -51,7 +60,7 @@ export interface RecordRequest {
 export interface RecordResult {
   readonly type: 'RECORD_RESULT'
   readonly nonce: number
-  /** The record after the request; absent if none exists. */
+  /** The stored cluster record after the request was handled; absent if none exists. */
   readonly record?: ClusterRecord | undefined
   /**
    * Why the request has failed. A write may still be applied. If `record` is also set, the store is readable but not
@@ -71,7 +80,7 @@ export interface Standing {
   readonly key: string
   readonly record: ClusterRecord
   readonly service: Service
-  /** What keeps the tree from committing, or from changing its record. */
+  /** Why the cluster currently cannot commit entries, or cannot update its membership record at the clock server. */
   readonly trouble?: string | undefined
   /** The root has too few children to fill its in-sync set. */
   readonly wantsChildren: boolean
@@ -91,8 +100,8 @@ export interface StrictJoin {
 /** A strict server's part of its status. */
 export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
   /**
-   * The server is draining, and the others are not known to commit without it. Absent in releases before feature level
-   * 6.
+   * Set while the server is draining but the others may still need it to commit. Absent in releases that predate
+   * feature level 6.
    */
   readonly isNeeded?: boolean | undefined
   readonly minInSync: number

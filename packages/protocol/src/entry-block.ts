@@ -45,7 +45,7 @@ const lengthBytes = 4
 const countOffset = 14
 const epochOffset = 18
 const timestampOffset = 20
-/** The topic index of a run without a topic. */
+/** Written in place of an index into the name table for entries that have no topic. */
 const noTopic = 0xffff
 /** Indexed by a run's flags byte. Any other value is rejected. */
 const retainMarks: readonly (RetainMark | undefined)[] = [undefined, 'keep', 'clear']
@@ -67,9 +67,10 @@ export function packLog(runs: readonly LogRun[]): readonly Uint8Array[] {
 }
 
 /**
- * Completes a message that ends with a block. Returns everything before the bodies, followed by the bodies.
+ * Encodes entries as the last part of the message in the scratch buffer. Returns one buffer with all headers, followed
+ * by buffers with the entries' bodies.
  * @param from how many bytes of the message are already written
- * @param isLog the runs are `LogRun`s
+ * @param isLog whether the entries are `LogRun`s, which have epochs and timestamps
  */
 export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolean): readonly Uint8Array[] {
   const runBytes = isLog ? logRunBytes : pendingRunBytes
@@ -121,7 +122,9 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
 
 const noBytes = new Uint8Array(0)
 
-/** The names of the block that is being packed. They are written as they are met. */
+/**
+ * Writes a block's table of names (publishers, epochs and topics), in the order in which the entries first use them.
+ */
 class NameWriter {
   count = 0
   end = 0
@@ -151,7 +154,8 @@ const nameWriter = new NameWriter()
 let heads = new DataView(new ArrayBuffer(4_096))
 
 /**
- * @param continues the run's first entry extends the previous header
+ * Writes one header for each stretch of these entries that shares a publisher, topic and retain flag.
+ * @param continues whether the first stretch is added to the previous header instead
  * @returns the end offset of the headers
  */
 function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: boolean): number {
@@ -199,7 +203,7 @@ function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: bool
   return at
 }
 
-/** Whether the last entry of `before` and the first of `run` could form one uniform run. */
+/** Whether the first entry of `run` directly continues the last one of `before`, so that they can share a header. */
 function continuesRun(before: EntryRun, run: EntryRun, isLog: boolean): boolean {
   const last = before.count - 1
   return (
@@ -351,14 +355,16 @@ export function unpackRuns(
   return runs.end()
 }
 
-/** The runs of one block, as views into its bodies. */
+/**
+ * Collects the batches of entries (runs) decoded from one block. They refer to the block's bytes without copying them.
+ */
 class UnpackedRuns {
   readonly #runs: EntryRun[] = []
   /** The run being built, and the index of its first entry in the block. */
   #open: ColumnWriter | undefined
   #from = 0
   #kind: EntryKind = 'activity'
-  /** Undefined for a pending run, which is not in the log yet. */
+  /** The epoch of the current batch, or undefined if its entries are not in the log yet. */
   #epoch: Epoch | undefined
   #mayGrow = false
 
@@ -371,13 +377,13 @@ class UnpackedRuns {
     return this.#open!
   }
 
-  /** Whether a short run of messages may join the run being built. */
+  /** Whether a few more messages, starting with this one, may be added to the batch being built. */
   takes(publisher: PublisherId, n: number, epoch: Epoch | undefined): boolean {
     const open = this.#open!
     if (!this.#mayGrow || epoch !== this.#epoch) return false
     if (!open.hasOnePublisher || (publisher === open.publisher && n === open.firstN + open.count)) return true
-    // Adding another publisher's entries means storing a publisher for each entry of the run. That is done only in the
-    // log, and only while the run is short, since a long one would take more memory.
+    // Mixing publishers in one batch means storing a publisher for each of its entries. Do that only for entries that
+    // are already in the log, and only while the batch is short, since a long one would take more memory.
     return epoch !== undefined && open.count <= maxJoinedMixedCount
   }
 
@@ -389,7 +395,7 @@ class UnpackedRuns {
     this.#mayGrow = mayGrow
   }
 
-  /** Finishes the run being built. @returns all runs so far */
+  /** Finishes the batch of entries being built. @returns all batches so far */
   end(): EntryRun[] {
     if (this.#open === undefined) return this.#runs
     const { bodies, ends } = this

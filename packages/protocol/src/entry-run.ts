@@ -11,7 +11,7 @@ import type { Epoch, PublisherId, Timestamp } from './ids.js'
 import type { RetainMark } from './retained.js'
 import { numberAt, publisherAt, retainAt, timestampAt, topicAt, type Columns } from './run-columns.js'
 
-/** A run of one publisher's entries that have no log position yet, numbered `firstN`, `firstN + 1`… */
+/** A batch (run) of one publisher's entries that have no log position yet, numbered `firstN`, `firstN + 1`… */
 export class EntryRun {
   /** A field rather than a getter, because it is read some two hundred times per message. */
   readonly count: number
@@ -89,7 +89,7 @@ export class EntryRun {
     return this.ends[this.ends.length - 1]! - this.start
   }
 
-  /** All bodies, back to back. */
+  /** The bodies of all the entries, concatenated. */
   get bodies(): Uint8Array {
     const end = this.ends[this.ends.length - 1]!
     return this.start === 0 && end === this.bytes.length ? this.bytes : this.bytes.subarray(this.start, end)
@@ -114,7 +114,7 @@ export class EntryRun {
     return topicAt(this, k) === undefined ? entry : { ...entry, ...topicFieldsOf(this, k) }
   }
 
-  /** How many of the entries have numbers up to this one. */
+  /** The number of entries whose sequence number is at most `n`. */
   countUpTo(n: number): number {
     return Math.min(this.count, Math.max(0, n - this.firstN + 1))
   }
@@ -161,7 +161,9 @@ export class EntryRun {
   }
 }
 
-/** Entries in the log. Inside a run timestamps rise by one, and the epoch is the same. */
+/**
+ * A batch of consecutive log entries that share an epoch. Their timestamps rise by one, unless `columns` lists them.
+ */
 export class LogRun extends EntryRun {
   constructor(
     publisher: PublisherId,
@@ -183,7 +185,7 @@ export class LogRun extends EntryRun {
     return LogRun.ordered(EntryRun.of(entry), entry.epoch, entry.timestamp)
   }
 
-  /** Turns a pending run into a log run by giving it an epoch and timestamps. */
+  /** Turns a batch of not yet ordered entries into log entries, by giving them an epoch and timestamps. */
   static ordered(run: EntryRun, epoch: Epoch, firstTimestamp: Timestamp): LogRun {
     const { publisher, kind, firstN, bytes, start, ends, topic, retain, columns } = run
     return new LogRun(
@@ -217,7 +219,7 @@ export class LogRun extends EntryRun {
     return topicAt(this, k) === undefined ? entry : { ...entry, ...topicFieldsOf(this, k) }
   }
 
-  /** The same entries in memory of their own. */
+  /** Copies the entries into a new buffer. */
   copy(): LogRun {
     const { publisher, kind, firstN, start, epoch, firstTimestamp, topic, retain, columns } = this
     const [bytes, ends] = [new Uint8Array(this.bodies), this.ends.map((end) => end - start)]
@@ -236,7 +238,7 @@ function topicFieldsOf(run: EntryRun, k: number): Pick<PendingEntry, 'topic' | '
   return retain === undefined ? { topic } : { topic, retain }
 }
 
-/** How many entries these runs have together. */
+/** The total number of entries in these batches. */
 export function countOf(runs: readonly EntryRun[]): number {
   let count = 0
   for (const run of runs) count += run.count

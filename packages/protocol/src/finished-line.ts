@@ -120,7 +120,10 @@ export function finishLines({ bytes, spans }: ActivityLines, ending: Uint8Array)
 /** Why a subscriber gets a message that predates its subscription. */
 export type PastMark = 'replayed' | 'retained'
 
-/** Line `k` of the run without its final "}\n", so that the topic and position can follow. */
+/**
+ * The JSON of the batch's message `k` without its closing brace and newline, so that the topic and log position can be
+ * appended.
+ */
 export const openLine = (run: LogRun, k: number): Uint8Array =>
   run.bytes.subarray(run.bodyStart(k), run.ends[k]! - 2)
 

@@ -65,6 +65,6 @@ export interface GroupReport {
   readonly lag: number
   readonly inFlight: number
   readonly deadLetters: number
-  /** An upper bound of the jobs that were evicted or expired before a member got them. */
+  /** An upper bound on the number of jobs that were evicted or expired before any of the group's consumers got them. */
   readonly missed: number
 }

@@ -22,13 +22,13 @@ interface Part {
   /** The removed messages, by topic. */
   readonly removed: readonly (readonly [topic: string, Loss])[]
   /**
-   * Summarises the topics whose removed messages are no longer tracked individually: for each retention policy, the
-   * position of the newest message removed from such a topic.
+   * Summarises removals from topics that no longer have their own item in `removed`. For each retention policy, it
+   * gives the position of the newest message removed from any such topic.
    */
   readonly forgotten: Positions
   /**
-   * For each filter of a backlog, the position of the newest matching message that was removed, where that is more
-   * exact than `forgotten`. Older servers ignore it.
+   * For each filter whose messages are kept for a subscriber, the position of the newest matching message that was
+   * removed, where that is more exact than `forgotten`. Older servers ignore it.
    */
   readonly tracked?: Positions | undefined
   /**
@@ -108,8 +108,8 @@ export type HistoryMessage =
       readonly filters: readonly string[]
       readonly broadcasts: boolean
       /**
-       * The filters whose lost messages are reported separately. If `reliableOnly` is set, only QoS 1 and 2 messages
-       * count.
+       * The filters whose lost messages the answer reports separately, in `lostDurable`. If `reliableOnly` is set, only
+       * QoS 1 and 2 messages count.
        */
       readonly durable: readonly string[]
       readonly reliableOnly: boolean

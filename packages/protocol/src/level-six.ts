@@ -1,2 +1,2 @@
-/** This feature level has no entry kind of its own: it adds tables, and fields to existing kinds. */
+/** Feature level 6 introduces no new kind of log entry. It adds replicated tables, and new fields in existing kinds. */
 export const levelSix = 6

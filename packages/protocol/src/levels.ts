@@ -97,8 +97,8 @@ export interface TreeLevels {
    */
   readonly by?: readonly string[] | undefined
   /**
-   * The highest level supported by the oldest server that the cluster has ever had. Absent if it equals `speaks`, or if
-   * the log has already reached level `speaks`.
+   * The highest feature level supported by the oldest release that has ever run in the cluster. Absent if it equals
+   * `speaks`, or if the log has already reached level `speaks`.
    */
   readonly oldest?: number | undefined
 }

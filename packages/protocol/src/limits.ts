@@ -30,7 +30,9 @@ export const maxTopicLevels = 32
 export const maxFilters = 1_024
 /** The longest device name, in bytes of UTF-8. */
 export const maxDeviceBytes = 64
-/** Devices with names that one user may have. Raise it for users with many; each is a row in every server's tables. */
+/**
+ * The maximum number of named devices per user. Raising it costs memory, since every server stores each device's state.
+ */
 export const maxDevicesPerUser = 16
 /** The most durable filters per device. A higher value means longer rows in every server's tables. */
 export const maxDurableFilters = 256
@@ -66,7 +68,7 @@ export const unprovedLinkLimitMs = 5_000
 /** A connection that has said nothing for this long is closed, in milliseconds. */
 export const firstByteTimeoutMs = 60_000
 
-/** Rows of one table that a part of a snapshot carries, at most. */
+/** The maximum number of rows per table in one message of a snapshot transfer. */
 export const maxSnapshotRows = 4_096
 /**
  * The approximate memory limit for all rows of a snapshot: some 1.4 million users. It bounds what a parent can make a

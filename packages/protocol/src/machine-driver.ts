@@ -7,7 +7,7 @@ import type { Machine } from './machine.js'
 
 export interface DriverHost<Input, Effect> {
   readonly clock: AlarmClock
-  /** Default: `lazy`. */
+  /** How the timer is rescheduled when the state machine's deadline moves (default: `lazy`). */
   readonly alarms?: AlarmManner
   /** Executes one input's effects in order. Inputs that arrive meanwhile are queued until it returns. */
   execute(effects: readonly Effect[]): void
@@ -18,7 +18,10 @@ export interface DriverHost<Input, Effect> {
    * to the input's caller and the machine continues.
    */
   failed?(error: unknown, input: Input): void
-  /** For a machine that needs the end of each turn. Absent: each input is a turn. */
+  /**
+   * Groups inputs that arrive together into one batch (a turn), and tells the state machine when it ends. If absent,
+   * each input stands alone.
+   */
   readonly turns?: DriverTurns<Input>
 }
 
@@ -28,7 +31,7 @@ export interface DriverTurns<Input> {
   soon(call: () => void): void
   /** Called before the first input of a turn. Any inputs that it submits are handled first. */
   begins?(): void
-  /** After the last effects of a turn. */
+  /** Called once all effects of a batch of inputs (a turn) have been executed. */
   ended?(): void
 }
 

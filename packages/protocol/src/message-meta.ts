@@ -14,8 +14,8 @@ export interface MessageMeta {
   /** The message expires this many seconds after its timestamp. */
   readonly ttl?: number
   /**
-   * For a message with a `ttl`, the Unix second by which the server had received it. The log timestamp is no
-   * substitute, since a message that is logged again after a partition gets a later one.
+   * For a message with a `ttl`, the Unix second by which the server had received it. The log timestamp cannot be used
+   * instead, because a message that is appended again after a partition gets a later timestamp.
    */
   readonly received?: number
   /** For a request, how long after the message's timestamp the caller waits for a reply. */
@@ -91,7 +91,10 @@ const keys = {
 export const hasMetaMember = (bytes: Uint8Array, start: number, name: keyof typeof keys): boolean =>
   valueAt(bytes, start, keys[name]) > 0
 
-/** The value of `meta.stamp`, or of the stamp in `meta.origin`; 0 if the line has neither. */
+/**
+ * The number that identifies the MQTT connection which published this message, from `meta.stamp` or `meta.origin`.
+ * Returns 0 if the message has neither.
+ */
 export function stampOf(line: Uint8Array): number {
   if (!hasMeta(line)) return 0
   let at = metaAt + 1
@@ -104,7 +107,10 @@ export function stampOf(line: Uint8Array): number {
   return stamp
 }
 
-/** Where the value after this key begins; 0: nowhere. A quote within a string is escaped, so no text can pose as a key. */
+/**
+ * The offset of this key's value in the message's `meta`, or 0 if it is absent. A plain byte search is safe: quotes
+ * within strings are escaped, so no value can look like a key.
+ */
 function valueAt(bytes: Uint8Array, start: number, key: Uint8Array): number {
   if (!hasMeta(bytes, start)) return 0
   const letter = key[1]

@@ -22,10 +22,16 @@ import {
  * longer batch takes less memory on its own.
  */
 export const maxJoinedCount = 4
-/** A mixed run with more messages than this is not worth copying into a larger one. */
+/**
+ * A batch that already mixes topics or publishers is copied into a larger one only if it has at most this many
+ * messages.
+ */
 export const maxJoinedMixedCount = 32
 
-/** Whether the run is small enough to be copied into a mixed run with its neighbours. */
+/**
+ * Whether this batch of messages is small enough to be copied into one batch with adjacent ones of other topics or
+ * publishers.
+ */
 export const isShort = ({ kind, count, columns, byteLength }: EntryRun): boolean =>
   kind === 'activity' &&
   (columns === undefined ? count <= maxJoinedCount : count <= maxJoinedMixedCount) &&
@@ -59,7 +65,10 @@ export function uniformRuns<Run extends EntryRun>(runs: Iterable<Run>): Run[] {
   return parts
 }
 
-/** One publisher's lines as runs, without a copy. @param topics must cover all lines */
+/**
+ * Groups one publisher's encoded messages into batches of entries, without copying their bytes.
+ * @param topics must cover all the messages
+ */
 export function runsOfLines(
   publisher: PublisherId,
   firstN: number,
@@ -137,7 +146,9 @@ export class RunBuilder {
     this.#byteLength += run.byteLength
   }
 
-  /** Builds a pending run. Requires at least one entry, all consecutive and from one publisher. */
+  /**
+   * Builds a batch that has no log position yet. Requires at least one entry, all consecutive and from one publisher.
+   */
   pending(): EntryRun {
     const { publisher, firstN, topic, retain, columns } = this.#writer!
     const ends = new Uint32Array(this.#ends)

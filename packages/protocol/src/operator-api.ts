@@ -214,7 +214,7 @@ export interface MessageReport {
 }
 
 export interface MessagePage {
-  /** Newest first. */
+  /** The page's messages, newest first. */
   readonly messages: readonly MessageReport[]
   /** Continues with older messages, as the parameter `before`. Absent: there are none. */
   readonly before?: string | undefined

@@ -9,7 +9,8 @@ import { count, list, pair, record, text, flag, maybe, type Check } from './shap
 
 /**
  * A log position that stays meaningful after a truncation. It lists the last few terms up to the position, each with
- * its last index. In a log that has diverged, it stands for the last index that these terms show both logs to share.
+ * its last index. If the log has since diverged, comparing these terms gives the last index before the divergence,
+ * which is used instead.
  */
 export type LogPosition = Lineage
 
@@ -55,14 +56,14 @@ export interface GoneBody {
    */
   readonly devices?: readonly (readonly [recipient: string, awaySince: Timestamp])[] | undefined
   /**
-   * The term of the root that published this entry. If the entry is logged in a different term, the consumer group
-   * members connected to `server` keep their jobs.
+   * The term of the root that declared `server` lost. If this entry is logged in a different term, the consumers
+   * connected to that server keep their jobs.
    */
   readonly term?: string | undefined
 }
 
 export interface DeliveredBody {
-  /** The entry covers the server's connections up to this number. */
+  /** The reported delivery position applies to the server's client connections up to this connection number. */
   readonly upTo: number
   readonly at: LogPosition
   /** The connections that have not reached `at`, with their own positions. */
@@ -85,7 +86,10 @@ export interface CursorBody {
     readonly filter: string
     /** The subscription has handled everything up to this position. */
     readonly after: LogPosition
-    /** The subscription's position stays at `after`, instead of advancing with the device's delivery position. */
+    /**
+     * If set, the subscription stays at `after`. Otherwise it advances with the log position that the device confirms
+     * for all its subscriptions.
+     */
     readonly held?: boolean | undefined
   }[]
 }
@@ -100,13 +104,16 @@ export const openEnd = 0
 
 /** One user, or one of its devices. */
 export interface PresenceRow {
-  /** The backlog was delivered up to here. */
+  /** The log index up to which this user or device has been delivered its messages. */
   readonly cursor: LogIndex
   /** The log ranges during which the recipient was connected and that are not fully delivered, oldest first. */
   readonly windows: readonly (readonly [after: LogIndex, upTo: LogIndex])[]
   /** Each connection's server, its number there, and the index at which delivery began. */
   readonly connections: readonly (readonly [home: PublisherId, number: number, from: LogIndex])[]
-  /** The last connection, while the client is following a redirect and has no other. */
+  /**
+   * Set while the client follows a redirect to another server and has no open connection, so that it still counts as
+   * online. It identifies the connection that was redirected, by server and connection number.
+   */
   readonly moving?: readonly [home: PublisherId, number: number] | undefined
   /** For a device, the log timestamp at which it went offline. */
   readonly awaySince?: Timestamp | undefined
@@ -150,7 +157,7 @@ export const emptyPresence: PresenceTable = { users: [], homes: [] }
  * between them also become part of the backlog.
  */
 export const maxWindows = 16
-/** Connections of one user at a time, at most; further ones are served and not listed. */
+/** The most simultaneous connections of one user that the presence table records. Further ones are still served. */
 export const maxConnectionsPerUser = 64
 
 const recipient = text(1_024)

@@ -34,7 +34,7 @@ export class PublisherRuns {
     return this.#runs.slice(this.#first) as EntryRun[]
   }
 
-  /** The run that has this number, or the next one after it. */
+  /** The batch of entries that contains sequence number `n`, or else the first batch after it. */
   from(n: number): EntryRun | undefined {
     return this.#runs[this.#indexOf(n)]
   }
@@ -96,7 +96,7 @@ export class PublisherRuns {
     return taken
   }
 
-  /** Replaces the runs before index `to` with their remainders, `left`. */
+  /** Removes the batches before array index `to`, and puts back `left`, the parts of them that are kept. */
   #dropFirst(to: number, left: readonly EntryRun[]): void {
     const first = to - left.length
     this.#runs.fill(undefined, this.#first, first)
@@ -111,7 +111,7 @@ export class PublisherRuns {
     this.#first = 0
   }
 
-  /** The index of the first run that ends at or after `n`. */
+  /** The array index of the first batch whose last sequence number is at least `n`. */
   #indexOf(n: number): number {
     let low = this.#first
     let high = this.#runs.length

@@ -5,7 +5,7 @@ const prefix = '$members/'
 export const roomLimits = {
   /** The size limit for a member's state, as JSON. */
   stateBytes: 16_384,
-  /** How long a member stays after its connection has dropped. */
+  /** How long a client remains in a room after its connection has dropped. */
   graceMs: { default: 3_000, max: 30_000 },
 } as const
 
@@ -15,7 +15,10 @@ export const isMemberTopic = (name: string): boolean => name.startsWith(prefix)
 /** @param member a session id, or `+` for all members */
 export const memberTopicOf = (room: string, member: string): string => `${prefix}${room}/${member}`
 
-/** The room of a member's topic, or the filter for the rooms of a filter. Other names stay as they are. */
+/**
+ * Extracts `ROOM` from a topic or filter of the form `$members/ROOM/SESSION`, keeping a final `/#`. Other names are
+ * returned unchanged.
+ */
 export function roomOf(name: string): string {
   if (!isMemberTopic(name)) return name
   return name.slice(prefix.length, name.endsWith('/#') ? undefined : name.lastIndexOf('/'))

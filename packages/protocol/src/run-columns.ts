@@ -1,13 +1,16 @@
 /**
- * The columns of a *mixed* run: messages that differ in topic, retain mark or publisher. With many topics or publishers,
- * a turn's messages are thus one object on links, in the log and on disk. A run without columns is *uniform*.
+ * Per-message arrays (columns) for a batch of messages (a run) that differ in topic, retain flag or publisher. Such a
+ * run is called *mixed*, and one without columns *uniform*. Columns let the messages of one event-loop turn be sent,
+ * logged and stored as one object, even with many topics or publishers.
  */
 import type { PublisherId, Timestamp } from './ids.js'
 import type { RetainMark } from './retained.js'
 
 /** Arrays with one value per entry of a run. If an array is absent, its values follow from the run's own fields. */
 export interface Columns {
-  /** The position of the run's first entry. Slices share their arrays. */
+  /**
+   * The index of the batch's first entry in these arrays, which it may share with the batch that it was sliced from.
+   */
   readonly from: number
   /** Mutable only so that a topic can be replaced by an equal string. */
   readonly topics: (string | undefined)[]
@@ -18,7 +21,10 @@ export interface Columns {
   readonly timestamps: readonly Timestamp[] | undefined
 }
 
-/** The field `topic` of a mixed run. No filter matches it, so code that overlooks the column cannot leak a message. */
+/**
+ * The placeholder `topic` of a batch that stores a topic per message. No filter matches it, so code that overlooks
+ * `columns.topics` cannot leak a message.
+ */
 export const mixedTopic = '$mixed'
 
 interface Run {
@@ -55,7 +61,9 @@ export function timestampAt(run: Run & { readonly firstTimestamp: Timestamp }, k
 export const mayRetain = ({ columns, retain }: Run): boolean =>
   retain !== undefined || columns?.marks !== undefined
 
-/** The end of the entries from `from` on that have one publisher and consecutive numbers. */
+/**
+ * The exclusive end index of the entries from `from` on that have the same publisher and consecutive sequence numbers.
+ */
 export function publisherEnd({ columns, count }: Run, from: number): number {
   if (columns?.publishers === undefined) return count
   let end = from + 1
@@ -120,12 +128,12 @@ export class ColumnWriter {
     return this.#publishers === undefined
   }
 
-  /** The value for the run's `topic` field. */
+  /** The topic that all entries share, or the placeholder `mixedTopic` if topics are stored per entry. */
   get topic(): string | undefined {
     return this.#topics === undefined ? this.firstTopic : mixedTopic
   }
 
-  /** The value for the run's `retain` field. */
+  /** The retain flag that all entries share, or undefined if they differ. */
   get retain(): RetainMark | undefined {
     return this.#marks === undefined ? this.firstRetain : undefined
   }

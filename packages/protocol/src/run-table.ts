@@ -1,4 +1,7 @@
-/** Entries by publisher and number, kept as runs: what was added as one run costs as much as one entry. */
+/**
+ * A table of entries by publisher and sequence number. Batches (runs) are stored whole, so a batch has no more overhead
+ * than a single entry.
+ */
 import type { PendingEntry } from './entry.js'
 import type { EntryRun } from './entry-run.js'
 import type { PublisherId } from './ids.js'
@@ -23,7 +26,7 @@ export class RunTable {
     return this.#runWith(publisher, n) !== undefined
   }
 
-  /** Whether the table has any of this run's entries. */
+  /** Whether the table contains any entry of this batch. */
   hasAnyOf({ publisher, firstN, lastN }: EntryRun): boolean {
     return this.hasAnyBetween(publisher, firstN, lastN)
   }
@@ -51,7 +54,7 @@ export class RunTable {
     return added
   }
 
-  /** Removes and returns the stored entries in this range of numbers. */
+  /** Removes and returns this publisher's entries among the `count` sequence numbers from `firstN` on. */
   take(publisher: PublisherId, firstN: number, count: number): EntryRun[] {
     const runs = this.#byPublisher.get(publisher)
     if (runs === undefined) return []
@@ -64,7 +67,9 @@ export class RunTable {
     return taken
   }
 
-  /** Up to `most` entries of a single run, starting at number `n`; undefined if `n` is missing. */
+  /**
+   * Up to `most` entries from sequence number `n` on, all from one stored batch. Undefined if `n` is not in the table.
+   */
   runFrom(publisher: PublisherId, n: number, most: number): EntryRun | undefined {
     const run = this.#runWith(publisher, n)
     if (run === undefined) return undefined
@@ -77,7 +82,7 @@ export class RunTable {
     return this.#byPublisher.get(publisher)?.lastFrom(n) ?? n - 1
   }
 
-  /** The lowest number of this publisher. */
+  /** The lowest sequence number among this publisher's entries in the table. */
   lowest(publisher: PublisherId): number | undefined {
     return this.#byPublisher.get(publisher)?.lowest
   }
@@ -86,7 +91,7 @@ export class RunTable {
     return this.#byPublisher.keys()
   }
 
-  /** Everything, each publisher's runs in rising order. */
+  /** All entries, grouped by publisher and in ascending order of sequence number. */
   all(): EntryRun[] {
     return [...this.#byPublisher.values()].flatMap((runs) => runs.all())
   }

@@ -87,7 +87,7 @@ export type ServerMessage =
       readonly lineage: Lineage
       /** The sender has dropped its log up to this index, and cannot truncate below it. */
       readonly base: LogIndex
-      /** Length of the sender's log; of a root, without the uncommitted entries of its term. */
+      /** The length of the sender's log. A root does not count the uncommitted entries of its own term. */
       readonly length: LogIndex
       /** Servers in the sender's subtree, itself included. */
       readonly size: number
@@ -133,8 +133,8 @@ export type ServerMessage =
       /** Highest epoch number seen. */
       readonly epochNumber: number
       /**
-       * The highest session resumption stamp that the sender has seen, if any. Sessions resumed at the child get higher
-       * ones.
+       * Each resumption of a client session gets an increasing number, which shows which one is the latest. This is the
+       * highest that the sender has seen, if any, and the child must assign higher ones.
        */
       readonly resumedStamp?: number | undefined
       /** All servers in the tree have applied the log up to here. */
@@ -145,11 +145,14 @@ export type ServerMessage =
       readonly speaks?: number | undefined
       /** The feature levels of the whole tree. */
       readonly levels?: TreeLevels | undefined
-      /** The address under which the parent knows the child now (a loopback one is replaced by what it sees). */
+      /**
+       * The child's address as the parent has recorded it. If the child gave a loopback address, the parent substitutes
+       * the one from which it connected.
+       */
       readonly you: Address
       /** The root has accounts or ACLs; absent: unknown. */
       readonly hasRules?: boolean | undefined
-      /** The age of the root's log. */
+      /** The time since the root's log was first created. */
       readonly age?: LogAge | undefined
       readonly strict?: Standing | undefined
       readonly settings?: readonly SharedSetting[] | undefined
@@ -157,7 +160,10 @@ export type ServerMessage =
   | {
       readonly type: 'REFUSE'
       readonly why: RefusalReason
-      /** With the reason `orphan`: the election position of the orphan at the top. */
+      /**
+       * With the reason `orphan`: how the topmost server of the sender's tree, which has lost its parent, ranks in the
+       * root election.
+       */
       readonly position?: Position
       /** With the reason `full`: the server to try instead. */
       readonly redirect?: Address
@@ -196,7 +202,10 @@ export type ServerMessage =
       readonly epochNumber: number
     }
   | {
-      /** P→C: the log from index `from` on. Without entries: only `commit` moved. */
+      /**
+       * Parent to child: replicates the log from index `from` on. It may have no entries, to advance only the commit
+       * index.
+       */
       readonly type: 'LOG'
       readonly from: LogIndex
       readonly runs: readonly LogRun[]
@@ -205,7 +214,10 @@ export type ServerMessage =
       readonly ack: boolean
       /** Every server in the tree has applied the log up to here, as far as the sender knows. */
       readonly everywhere?: LogIndex
-      /** A client waits until every server has these entries: report soon that they are applied. */
+      /**
+       * Asks the receiver to report promptly once these entries are applied, because a publisher is waiting at the ack
+       * level `everywhere`.
+       */
       readonly prompt?: boolean
       /** A piggybacked HELD: the parent has all UP batches up to this one. */
       readonly held?: number
@@ -259,12 +271,18 @@ export type ServerMessage =
       readonly path: readonly Ancestor[]
       readonly succession: readonly Ancestor[]
       readonly epochNumber: number
-      /** The highest session resumption stamp that the sender has seen, as in AUTHENTICATION_SUCCESS. */
+      /**
+       * The highest number that the sender has seen assigned to a session resumption. The child must assign higher
+       * ones, so that resumptions stay ordered.
+       */
       readonly resumedStamp?: number | undefined
       readonly clock: ClockAddresses
       readonly strict?: Standing | undefined
     }
-  /** C→P, on change, rate limited: what the whole subtree has applied, how big it is, a sample of its members. */
+  /**
+   * Child to parent, on change and rate limited: the log index that its whole subtree has applied, the number of
+   * servers in it, and a sample of their addresses.
+   */
   | {
       readonly type: 'REPORT'
       readonly applied: LogIndex
@@ -365,10 +383,13 @@ export type ServerMessage =
       readonly sentMs: number
       /** The peer's last `sentMs`, plus the time since it was received. */
       readonly echoMs: number | undefined
-      /** Applied up to here: C→P by the sender's whole subtree, P→C by every server in the tree. */
+      /**
+       * From a child, the log index that its whole subtree has applied. From a parent, the index that all servers have
+       * applied.
+       */
       readonly applied?: LogIndex
     }
-  /** C→P, passed on to the root: somewhere below a server was lost, or may have been. */
+  /** Child to parent, forwarded to the root: a server in the sender's subtree has been lost, or may have been. */
   | { readonly type: 'LOST' }
   /** P→C, down to all servers: asks which servers in the subtree have connected users. */
   | { readonly type: 'ROLL_CALL'; readonly number: number }
@@ -472,7 +493,10 @@ export interface ServerStatus {
     readonly everywhere: LogIndex
     readonly bytes: number
   }
-  /** Messages kept beyond the log. `toCopy`: the share of a running copy that is left. `missing`: ranges that no server has. */
+  /**
+   * The history, which keeps messages after the log has dropped them. `toCopy` is the remaining fraction of a running
+   * copy from other servers, and `missing` counts the ranges that no server has.
+   */
   readonly history?:
     | (Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> & {
         /**
@@ -525,7 +549,7 @@ export interface ServerStatus {
   readonly publishers: number
 }
 
-/** The messages that a server has given up for one cause since it started. */
+/** The number of messages of one kind that a server has lost for one cause since it started. */
 export interface LossStatus {
   /**
    * The kind of message lost: `pending` (in a backlog, session or group), `history` (which a policy should keep) or

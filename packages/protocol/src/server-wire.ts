@@ -42,7 +42,7 @@ import {
 import { snapshotRowsFields } from './snapshot-rows.js'
 import { highestInCommon, serverProtocolVersions, versionRangeFrom, type VersionRange } from './versions.js'
 
-/** What goes into a frame. */
+/** A message between servers in the form in which it is sent: named fields, or a fixed binary layout. */
 export type WireMessage = Readonly<Record<string, unknown>> | PackedMessage
 
 /**

@@ -6,8 +6,8 @@ import type { Platform } from './machine.js'
 import type { MessageMeta } from './message-record.js'
 
 /**
- * Borrows half of the generous space reserved for the log position, so that a message of the maximum size can still get
- * a `meta`.
+ * The size limit for the rewritten message. Servers reserve more space than they need for appending the log position.
+ * Half of that is made available here, so that `meta` can be added even to a message of the maximum size.
  */
 const maxBytes = maxFinishedLineBytes - maxPlaceBytes / 2
 

@@ -17,7 +17,10 @@ const firstEffects: Partial<Record<ClientEffect['type'], ClientEffect>> = {
   resume: { type: 'release' },
 }
 
-/** The core of a client. A driver that passes no `holder` gets `hold` and `release` in place of `pause` and `resume`. */
+/**
+ * The client's state machine, with backward compatibility. Options without `holder` mark a caller written for an older
+ * release, which gets the effects `pause` and `resume` under their old names, `hold` and `release`.
+ */
 export class ClientCore extends CurrentCore {
   readonly #hasFirstDriver: boolean
 

@@ -21,8 +21,9 @@ interface Reader {
   readonly handled: Handled
   readonly delivered: SeenNumbers
   /**
-   * Whether the subscription has ever caught up by a replay. A replay omits truncated messages, so when a merge appends
-   * them again, this subscription may need them although the client regards them as duplicates.
+   * Whether the subscription has ever caught up by a replay. A replay omits messages that were truncated from the log.
+   * If a merge after a partition appends them again, this subscription may still need them, even though the client has
+   * received them before and would discard them as duplicates.
    */
   wasBehind: boolean
   /** The index of the last message that the program has handled. */
@@ -176,7 +177,10 @@ export class Cursors {
     for (const message of had.newest()) reader.delivered.isNew(message)
   }
 
-  /** @param isKept whether the device keeps a filter without this subscription */
+  /**
+   * Stops tracking a subscription that has ended.
+   * @param isKept whether a filter outlives the subscription, in which case its log position is remembered
+   */
   close(subscription: number, isKept: (filter: string) => boolean): void {
     const reader = this.#readers.get(subscription)
     if (reader === undefined) return
@@ -226,8 +230,8 @@ export class Cursors {
 
   /**
    * Classifies a replayed message for this subscription.
-   * @returns `backlog` to deliver it like a live message, `handled` if this or an earlier run received it, or `history`
-   * if the program requested the replay
+   * @returns `backlog` to deliver it like a live message, `handled` if this or an earlier client process received it,
+   * or `history` if the program requested the replay
    */
   replayed(subscription: number, broadcast: Broadcast): 'backlog' | 'handled' | 'history' {
     const reader = this.#readers.get(subscription)
@@ -281,8 +285,8 @@ export class Cursors {
   }
 
   /**
-   * The filters whose positions must be confirmed separately, because they are behind the device's cursor or have
-   * handled messages beyond it.
+   * The filters whose log positions must be reported to the server individually. They lag behind `cursor`, the index
+   * that the client confirms for all other filters, or have handled messages beyond it.
    */
   apartFrom(cursor: LogIndex): readonly (readonly [filter: string, index: LogIndex])[] {
     const ahead = new Set(

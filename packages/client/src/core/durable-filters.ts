@@ -1,6 +1,6 @@
 /**
- * Tracks the durable filters that the servers store for this device, and those that the program wants. The difference
- * is sent again at each login until the log has it.
+ * Tracks the durable filters that the servers store for this device, and those that the program wants. Additions and
+ * removals are resent at each login until the cluster has recorded them in its log.
  */
 export class DurableFilters {
   readonly #wanted = new Set<string>()

@@ -17,7 +17,7 @@ export interface ConsumeRequest {
   readonly transient?: boolean
 }
 
-/** A handler has returned or thrown. The numbers are those of its `job` effect. */
+/** The outcome of a consumer's job handler. `membership` and `job` come from the `job` effect that started it. */
 export interface JobResult {
   readonly membership: number
   readonly job: number
@@ -121,7 +121,10 @@ export type ClientInput =
   | { readonly type: 'change-secret'; readonly secret: string; readonly newSecret: string }
   /** Renews the login with fresh credentials. Answered by `renewed`. */
   | { readonly type: 'renew'; readonly call: number }
-  /** The caller no longer waits for this message. Answered by `failed`, unless it has settled. */
+  /**
+   * The caller has stopped waiting for this publish. The core emits `failed` for it, unless it has already succeeded or
+   * failed.
+   */
   | { readonly type: 'give-up'; readonly ticket: Ticket; readonly info: string }
   /**
    * The program has handled the message at this position and all earlier ones. Cumulative, so it need not be sent per

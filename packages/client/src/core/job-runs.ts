@@ -17,7 +17,10 @@ export interface Delivery {
 
 interface Run {
   readonly key: string
-  /** The deliveries that this run's result settles. They belong to the latest membership that received the job. */
+  /**
+   * The deliveries of the job that are acknowledged with this handler's result. If the job was redelivered after the
+   * consumer rejoined its group, the earlier deliveries are left out.
+   */
   deliveries: readonly Delivery[]
 }
 
@@ -31,9 +34,11 @@ export class JobRuns {
   /** Running handlers, keyed by the delivery that started them. */
   readonly #byStart = new Map<string, Run>()
   /**
-   * Recent job results, which settle a job that is redelivered because its result was lost with a connection. Results
-   * are committed in order and a member holds at most `concurrency` jobs, so only that many can be lost. This map takes
-   * twice as many, to allow for handlers whose jobs were revoked, and then replaces `#olderResults`.
+   * Recent job results. If a result is lost with a connection, the redelivered job is answered from here instead of
+   * running again.
+   *
+   * Results are committed in order and a consumer holds at most `concurrency` jobs, so only that many can be lost. This
+   * map holds twice as many, to allow for handlers whose jobs were revoked. When full, it replaces `#olderResults`.
    */
   #results = new Map<string, Result>()
   #olderResults = new Map<string, Result>()
@@ -65,7 +70,10 @@ export class JobRuns {
     return run.deliveries.length
   }
 
-  /** An earlier result that also settles this delivery. A retried dead letter has another index, and runs again. */
+  /**
+   * The remembered result with which to answer a redelivered job instead of running it again, if any. A dead letter
+   * that is retried has a new log index, so it matches no result.
+   */
   resultFor(delivery: Delivery): Result | undefined {
     const key = keyOf(delivery)
     const result = this.#results.get(key) ?? this.#olderResults.get(key)

@@ -69,7 +69,10 @@ export class LogProgress {
     return Math.max(this.#furthest, this.#seen.end)
   }
 
-  /** The position has recently moved back, so messages that this client has seen may come again at any index. */
+  /**
+   * Whether the client's log position has recently moved back, as after a log truncation. Messages that it has already
+   * received may then arrive again at any index.
+   */
   get expectsRepeats(): boolean {
     return this.#needs.time.nowMs < this.#rewoundAtMs + mergeWithinMs
   }
@@ -169,7 +172,8 @@ export class LogProgress {
   }
 
   /**
-   * The log index that may be confirmed. If the server keeps one cursor per device, the slowest subscription limits it.
+   * The highest log index that the client may report as handled. If the server cannot store a position per filter, this
+   * must not be ahead of the slowest subscription.
    */
   get #confirmable(): LogIndex {
     return this.#serverHasCursors ? this.#handled.end : Math.min(this.#handled.end, this.cursors.lowest)

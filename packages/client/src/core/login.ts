@@ -219,7 +219,7 @@ export class Login {
     this.#needs.history.loggedIn(welcome.hasHistory, this.serverHasRetained)
     this.#needs.consuming.loggedIn(welcome.hasGroups)
     this.#needs.rooms.loggedIn(welcome.hasRooms === true)
-    // Confirm now, or the next login would report the same gap again.
+    // Confirm the client's log position now, or the next login would report the same lost messages again.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()
     own.resumeAt(welcome.expect)
     publishing.reached('logged', welcome.expect - 1, welcome.places)

@@ -34,7 +34,7 @@ interface Opening extends SubscriptionRequest {
   from: ReplayStart | undefined
   /** How many servers have been asked. */
   asked: number
-  /** Some server has answered: the program need not wait any more. */
+  /** Whether any server has answered this subscription request, so that the program no longer waits for it. */
   isAnswered: boolean
   /** The position at which the first server accepted the subscription. Every later message must be delivered. */
   since: Position | undefined
@@ -143,8 +143,8 @@ export class Openings {
   }
 
   /**
-   * Moves truncated replay positions back to `common`. Given a position in an unknown term, a server would replay its
-   * whole log.
+   * After a log truncation, moves replay positions in the truncated part back to `common`, the last surviving position.
+   * Otherwise the server might not know their term, and would replay its whole log.
    */
   rewound(common: Position): void {
     const isLost = (start: ReplayStart | undefined): boolean =>
@@ -232,7 +232,7 @@ export class Openings {
 
   /**
    * Handles the end of the current replay.
-   * @param isComplete see `answered`
+   * @param isComplete false if a full receive queue made the client drop messages, so that the request stays pending
    * @returns the subscription if it is now live
    */
   replayed(isComplete: boolean): (BegunSubscription & SubscriptionRequest) | undefined {

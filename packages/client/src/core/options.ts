@@ -26,7 +26,7 @@ export interface ClientOptions {
   readonly device: string | undefined
   /** The flow-control window, in messages. If undefined, the socket is paused instead when the buffer is full. */
   readonly window: number | undefined
-  /** Identifies this client as the session's holder. Constant for its lifetime. */
+  /** An id that distinguishes this client from other processes that use the same session. It never changes. */
   readonly holder: string
   /** The saved session of an earlier connection, which this one continues. */
   readonly resumes?: SavedSession | undefined

@@ -1,11 +1,12 @@
 /**
  * Read-side flow control. When the receive queue is full, the socket is paused, which holds up only this client's
- * server. But acknowledgements arrive behind the unread messages, and the code that awaits one may be the reader
- * itself. So while an acknowledgement is pending, the client keeps reading, drops messages that do not fit, and
- * refetches them later. The same holds for answers to SUBSCRIBE and replies to requests.
+ * server. But acknowledgements arrive behind the unread messages, and the program may read no more until it gets one.
+ * To avoid that deadlock, the client keeps reading while an acknowledgement is pending, drops messages that do not fit,
+ * and refetches them later. The same holds for answers to SUBSCRIBE and replies to requests.
  *
- * With a flow-control window, the socket is always read, and overflow is kept because the window bounds it. A
- * connection that starts with a full queue drops messages instead, or each reconnect would add another window.
+ * With credit-based flow control, the socket is always read. Messages that overflow the queue are kept, because the
+ * server sends at most one window of them. A connection that starts with a full queue drops them instead, or each
+ * reconnect would add another window of messages.
  */
 export class ReadFlow {
   #isFull = false
@@ -15,7 +16,10 @@ export class ReadFlow {
   #hasSkipped = false
   /** Whether the program awaits a reply to a request. */
   areAnswersAwaited = false
-  /** The queues are full by count but not by bytes, so they can still buffer the messages that precede a reply. */
+  /**
+   * Whether the receive queues have reached their message limit but not their byte limit. They can then still buffer
+   * the messages that arrive ahead of an awaited reply.
+   */
   hasReserve = false
 
   /** Whether the receive queue is full because the program reads too slowly. */
@@ -34,7 +38,10 @@ export class ReadFlow {
     return !this.#hasWindow || this.#hasBegunFull || this.areAnswersAwaited || this.#hasSkipped
   }
 
-  /** Whether to return window credit to the server: the queue has capacity, or a reply is awaited. */
+  /**
+   * Whether to give the server flow-control credit for more messages. That is done if the receive queue has capacity,
+   * or the program awaits the reply to a request.
+   */
   get mustReturn(): boolean {
     return !this.#isFull || this.areAnswersAwaited
   }

@@ -131,7 +131,8 @@ export class Receiving {
     if (readFlow.mustSkip || readFlow.hasSkipped) return readFlow.skip()
     const subscription = subscribing.recipientOf(broadcast)
     if (subscription === undefined) return
-    // Record it for deduplication: after a truncation below its index, it would arrive again as a live message.
+    // Record the message for deduplication. If it is truncated from the log and appended again, it will also arrive as
+    // a live message.
     progress.isNew(broadcast)
     progress.cursors.record(subscription, broadcast)
     const kind =

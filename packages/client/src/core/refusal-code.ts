@@ -1,4 +1,7 @@
-/** The code of a refusal. Releases up to cc1a9ffd send none, so theirs is derived from the text, here and nowhere else. */
+/**
+ * Determines the error code with which a server rejected a request. Releases up to cc1a9ffd send no code, so it is
+ * derived from their error text. No other module should do that.
+ */
 import { refusalCodes, type RefusalCode } from '@jwp/protocol'
 
 /** Error texts of older servers and their codes. The first match wins. */

@@ -41,7 +41,10 @@ interface Watch {
   isLive: boolean
   /** Set if all of the watch's retained messages must be rechecked: the cause to report for any that are gone. */
   suspected: Cause | undefined
-  /** A truncated value did not return in time, and may have been reported as removed. A late merge can restore it. */
+  /**
+   * Set if a retained message was truncated from the log and not appended again in time. It may have been reported as
+   * removed, although a later merge can still restore it.
+   */
   hasLostValues?: boolean
 }
 
@@ -83,7 +86,8 @@ export class RemovalWatches {
     const watch = this.#watches.get(subscription)
     if (watch === undefined) return
     watch.isLive = false
-    // The backlog that the subscription reads when it resumes may omit updates of retained messages, so refetch those.
+    // When the subscription resumes, its backlog may lack some changes to retained messages. So mark it to fetch the
+    // current ones.
     this.#outdated.add(watch)
   }
 
@@ -236,7 +240,10 @@ export class RemovalWatches {
     )
   }
 
-  /** A watch that is not live is checked again when it has caught up. */
+  /**
+   * Tells a subscription that a retained message is gone. A subscription that is not live is skipped, since its
+   * retained messages are checked again once it has caught up.
+   */
   #remove({ subscription, values, isLive }: Watch, value: Value, removed: Cause): void {
     const { message } = value
     if (!isLive || values.get(message.topic) !== value) return

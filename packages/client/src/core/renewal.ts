@@ -1,6 +1,6 @@
 /**
- * Renews a login on the open connection, before it expires or when the program asks. A server without the feature ends
- * an expired login, and we log in again.
+ * Renews a login on the open connection, before it expires or when the program asks. A server that does not support
+ * renewal ends the login when it expires, and the client then logs in again.
  */
 import type { RefusalCode } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
@@ -31,11 +31,14 @@ export class Renewal {
   #dueMs = Infinity
   #hasWarned = false
   #serverRenews = false
-  /** LOGINs and RENEWs without an answer. Answers carry no id, so calls of `renew` are sent only when there is none. */
+  /**
+   * The number of unanswered LOGIN and RENEW commands. Their responses carry no request id, so a `renew` call waits
+   * until this is 0.
+   */
   #unanswered = 0
   /** The `renew` calls that the server's next response settles. */
   #sent: number[] = []
-  /** Calls that need credentials which are yet to be fetched. */
+  /** The `renew` calls that have not been sent yet, and so still need fresh credentials. */
   #waiting: number[] = []
   #timeoutMs = Infinity
   #renewedMs: number | undefined

@@ -42,7 +42,7 @@ export class RoomWatches {
     return this.#fetches.size > 0
   }
 
-  /** The program watches this room, and has yet to get its members. */
+  /** Whether the program watches this room but has not yet received the initial member list. */
   isOpening(topic: string): boolean {
     const watch = this.#byTopic.get(topic)
     return watch !== undefined && watch.states === undefined
@@ -117,7 +117,10 @@ export class RoomWatches {
     return subscription >= firstSubscription
   }
 
-  /** @returns the room whose members are complete now */
+  /**
+   * Completes the fetch of a room's member list, and reports the changes to the program.
+   * @returns the room, or undefined if this subscription was not fetching members
+   */
   replayed(subscription: unknown): string | undefined {
     const fetched = this.#fetches.get(subscription as number)
     if (fetched === undefined) return undefined

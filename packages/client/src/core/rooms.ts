@@ -1,6 +1,6 @@
 /**
- * This client's memberships of rooms, which it repeats to each new server. A room has one request in flight; the calls made
- * meanwhile share the next one.
+ * Tracks the rooms that this client has joined, and rejoins them at each new server. At most one request per room is in
+ * flight, and calls made meanwhile are combined into the next.
  */
 import { refusal, type Refusal } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
@@ -63,7 +63,8 @@ export class Rooms {
     }
     let membership = this.#byTopic.get(topic)
     if (membership === undefined) {
-      // A resumed session may have joined the room in an earlier process.
+      // Leaving a room that this client has not joined needs no request. The exception is a resumed session, with which
+      // an earlier process may have joined it.
       if (input.does === 'leave' && this.needs.options.resumes === undefined)
         return this.#answer([input.call], undefined)
       membership = {
@@ -100,7 +101,7 @@ export class Rooms {
     }
   }
 
-  /** Call after each input. */
+  /** Sends the pending requests to join, update, leave and watch rooms. Call after each input to the core. */
   flush(): void {
     if (!this.#isUsed) return
     if (this.#server === 'without-rooms') this.#failAll()

@@ -48,7 +48,7 @@ export class Route {
     if (!this.#isSeed(source)) this.#areLearnedSilent = false
   }
 
-  /** A connection that was online has ended, though its other end was reachable. */
+  /** Records that the peer ended a logged-in connection, which shows that its address is still reachable. */
   closed(endpoint: Endpoint): void {
     this.#closedSeed = this.#isSeed(endpoint) ? endpoint : undefined
   }

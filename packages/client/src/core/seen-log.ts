@@ -4,7 +4,7 @@
 import type { Epoch, Lineage, LogIndex } from '@jwp/protocol'
 
 export class SeenLog {
-  /** Changed in place: it is written once per broadcast. */
+  /** The last log index received in each epoch. It is mutated in place, because every message updates it. */
   #lineage: [Epoch, LogIndex][] = []
   #hasBegun = false
 
@@ -17,7 +17,7 @@ export class SeenLog {
     return this.#lineage.at(-1)?.[1] ?? 0
   }
 
-  /** There is a log position to continue from, even if it is the very beginning. */
+  /** Whether the client has a log position to resume from, which may be index 0. */
   get hasBegun(): boolean {
     return this.#hasBegun
   }

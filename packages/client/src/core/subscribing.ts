@@ -97,7 +97,10 @@ export class Subscribing {
     this.#openings.rewound(common)
   }
 
-  /** Handles a gap. It may have included retained messages, so every subscription refetches those. */
+  /**
+   * Handles a range of the log that the client has missed. It may have included retained messages, so every
+   * subscription refetches those.
+   */
   missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
     this.#needs.progress.cursors.missed(from, to, isOfLogin)
     for (const [subscription, filters] of this.#subscriptions)
@@ -149,7 +152,10 @@ export class Subscribing {
     return this.#openings.countOf(filter) === this.#filters.holdersOf(filter)
   }
 
-  /** @param kept the durable filters of our device */
+  /**
+   * Synchronises the subscriptions with the server after a login.
+   * @param kept the durable filters that the server stores for this client's device
+   */
   loggedIn(kept: readonly string[], held?: ReadonlyMap<string, LogIndex>): void {
     const { options, progress } = this.#needs
     const gone = progress.cursors.unopened.filter(
@@ -321,7 +327,8 @@ export class Subscribing {
     if (subscription === undefined) return
     const { outbox, options, progress } = this.#needs
     this.#subscriptions.set(subscription, filters)
-    // A subscription to new filters gets its cursor when it begins.
+    // Only filters that existed before this subscription have a log position to continue from. New filters get theirs
+    // when the subscription begins.
     const hasCursor =
       options.cursors === true &&
       filters.some(
@@ -345,7 +352,7 @@ export class Subscribing {
     if (fresh.length < filters.length) outbox.push({ type: 'began', subscription })
   }
 
-  /** Sends an opening subscription's request. @returns the filters that were sent */
+  /** Sends SUBSCRIBE for a subscription that is not live yet. @returns the filters that were sent */
   #open({
     subscription,
     filters,

@@ -26,7 +26,9 @@ export type ClockInput =
       readonly request: Extract<ClockMessage, { type: 'TIME' }>
     }
   | { readonly type: 'asker-gone'; readonly asker: AskerId }
-  /** What `persist-ceiling` asked for is on disk, and would survive a crash of the machine. */
+  /**
+   * The upper bound on timestamps that `persist-ceiling` asked to store is on disk, and would survive a machine crash.
+   */
   | { readonly type: 'ceiling-persisted'; readonly ceiling: Timestamp }
   | { readonly type: 'tick' }
 
@@ -38,8 +40,8 @@ export interface ClockCoreOptions {
   /** The stored upper bound on all timestamps issued so far, read from disk at start-up; 0 for a new clock. */
   readonly ceiling: Timestamp
   /**
-   * How far ahead the ceiling is set, in milliseconds. A higher value means fewer writes but a bigger jump at a
-   * restart.
+   * How far ahead the stored upper bound on timestamps is set, in milliseconds. A higher value means fewer disk writes,
+   * but a bigger jump in timestamps at a restart.
    */
   readonly ceilingStepMs: number
   /** Requests that may wait for the disk; more are refused. */
@@ -60,7 +62,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
   /** Invariant: every timestamp that was served is at most #last, and #last < #ceiling, and #ceiling is on disk. */
   #last: Timestamp
   #ceiling: Timestamp
-  /** The ceiling that is being written to disk. */
+  /** The new upper bound on timestamps, while it is being written to disk. */
   #nextCeiling: Timestamp | undefined
   #waiting: Waiting[] = []
   #served = 0
@@ -69,7 +71,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
   constructor(options: ClockCoreOptions) {
     this.#options = options
     this.#ceiling = options.ceiling
-    // The previous run may have issued any timestamp below the ceiling.
+    // Before a restart, the clock may have issued any timestamp below the stored bound, so continue from there.
     this.#last = options.ceiling
   }
 
@@ -155,8 +157,8 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
       served++
     }
     this.#waiting.splice(0, served)
-    // Persist a higher ceiling once half of the reserved timestamps are used, so that requests need not wait for the
-    // disk.
+    // Store a higher upper bound once half of the timestamps reserved below it are used, so that requests need not wait
+    // for the disk.
     if (this.#last > this.#ceiling - (this.#options.ceilingStepMs * ticksPerMs) / 2)
       this.#raiseCeiling(this.#last, effects)
     return effects

@@ -1,4 +1,7 @@
-/** Every option of a clock that is a plain value; see `@jwp/protocol/options` for what is made from it. */
+/**
+ * The clock server's scalar options. Its flags, help text and validation are derived from these definitions (see
+ * `@jwp/protocol/options`).
+ */
 import {
   defaultClockPort,
   defineOptions,

@@ -29,7 +29,7 @@ export type LeadershipInput =
 /** At most one call to the store is in flight, and each gets exactly one answer. */
 export type LeadershipEffect =
   | { readonly type: 'read-lease' }
-  /** Compare-and-set: write only if the record's revision is `ifRevision` (0 if it must not exist). */
+  /** Writes the lease record, provided that its revision is still `ifRevision` (0 if it must not exist). */
   | { readonly type: 'write-lease'; readonly ifRevision: number; readonly record: LeaseRecord }
   | { readonly type: 'report'; readonly event: LeadershipEvent }
   /** `release` has finished, successfully or not. */

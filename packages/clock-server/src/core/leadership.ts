@@ -1,14 +1,17 @@
 /**
- * Leader election among replicated clocks, by a lease that each measures on its own monotonic clock.
+ * Leader election among replicated clock servers. They share a lease record in etcd, and each times the lease on its
+ * own monotonic clock.
  *
  * The leader renews the lease with compare-and-set writes, and counts it from just *before* it sent the last successful
- * write. A standby counts from just *after* it first saw a record, waits 10 % longer, and takes over only if the record
- * is unchanged. So the standby's wait ends after the leader's lease, provided that no monotonic clock runs 10 % faster
- * than another. Even if one does, a replaced leader can no longer raise the ceiling.
+ * write. A standby counts from just *after* it first saw that write, waits 10 % longer, and takes over only if the
+ * record is unchanged. So the standby's wait ends after the leader's lease, provided that no monotonic clock runs 10 %
+ * faster than another. Even if one does, a replaced leader can no longer raise the record's upper bound on timestamps
+ * (the ceiling).
  *
- * etcd keeps a revision for every write. So while no timestamps are requested, a leader may let its lease expire and
- * only read the record: it remains the nominal leader, and writes again before it serves. A standby leaves such a
- * record alone until it gets a request itself, finds the leader dead, or has seen no write for a long time.
+ * Every write takes space in etcd, which keeps old revisions. So while no timestamps are requested, a leader may let
+ * its lease expire and only read the record: it remains the nominal leader, and writes again before it serves. A
+ * standby leaves such a record alone until it gets a request itself, finds the leader dead, or has seen no write for a
+ * long time.
  */
 import { timestampAtUnixMs, ticksPerMs, type ClockAddress, type Timestamp } from '@jwp/protocol'
 import type { LeadershipEffect, LeadershipInput, Moment } from './leadership-facts.js'
@@ -46,10 +49,13 @@ const idleLeases = 30
 const maxReportedErrors = 8
 
 interface Term {
-  /** The previous term's ceiling. This term issues timestamps above it. */
+  /** The upper bound on the previous term's timestamps. This term issues timestamps above it. */
   readonly beganAt: Timestamp
   ceiling: Timestamp
-  /** The end of the lease, by whichever clock reaches it first, since the monotonic clock may stop during sleep. */
+  /**
+   * The end of the lease in both monotonic and wall-clock time. Whichever comes first applies, since monotonic time may
+   * stop while the machine sleeps.
+   */
   until: Moment
   /**
    * Until when this clock reports itself as the leader. An idle leader lets its lease (`until`) expire, but extends
@@ -73,7 +79,7 @@ type Call =
   | {
       readonly kind: 'write'
       readonly record: LeaseRecord
-      /** The ceiling before this write. */
+      /** The stored upper bound on timestamps before this write. */
       readonly above: Timestamp
       readonly sent: Moment
     }
@@ -82,14 +88,14 @@ export class Leadership {
   readonly #options: LeadershipOptions
   #now: Moment = { steadyMs: 0, unixMs: 0 }
   #view: LeaseView | undefined
-  /** When we first saw this revision. */
+  /** When this clock first saw the current revision of the lease record. */
   #seenSinceMs = 0
   /**
    * The highest timestamp ceiling (bound on issued timestamps) ever read or written, kept in case the store loses its
    * data.
    */
   #floor: Timestamp = 0
-  /** Set while this clock believes that it wrote the store's latest record. */
+  /** This clock's term as leader. It is set while the clock believes that it was the last to write the lease record. */
   #term: Term | undefined
   #call: Call | undefined
   #nextCallMs = 0
@@ -165,7 +171,7 @@ export class Leadership {
     return this.#term?.ceiling
   }
 
-  /** Where the timestamps of this term begin. */
+  /** The lower bound on the timestamps that this clock issues in its term as leader. */
   get beganAt(): Timestamp {
     return this.#term?.beganAt ?? this.#floor
   }
@@ -265,8 +271,8 @@ export class Leadership {
   }
 
   /**
-   * The monotonic time from which this clock may take over. That is just after the leader's lease has expired, or much
-   * later if this clock is idle.
+   * The monotonic time from which this clock may become the leader. That is just after the current leader's lease has
+   * expired, or much later if this clock has had no recent requests.
    */
   #freeAtMs(): number {
     if (this.#view === undefined) return Infinity
@@ -281,8 +287,9 @@ export class Leadership {
 
   #write(): void {
     const { id, place, leaseMs } = this.#options
-    // Reserve timestamps for one lease, since a clock that cannot write for longer is no longer the leader. The next
-    // leader starts at the ceiling, so a larger reserve would only push its timestamps ahead of real time.
+    // Set the upper bound on timestamps one lease duration ahead, since a clock that cannot write for longer is no
+    // longer the leader. The next leader starts at that bound, so a higher one would only push its timestamps ahead of
+    // real time.
     const reserved = timestampAtUnixMs(this.#now.unixMs) + leaseMs * ticksPerMs
     const above = this.#floor
     const released = this.#ending === 'wanted'
@@ -312,7 +319,7 @@ export class Leadership {
     this.#nextCallMs = sent.steadyMs + leaseMs / renewalsPerLease
   }
 
-  /** Handles the record that the store has returned. */
+  /** Updates the election state from the lease record that the shared store has returned. */
   #saw(view: LeaseView): void {
     const { record } = view
     if (view.revision !== this.#view?.revision) this.#seenSinceMs = this.#now.steadyMs
@@ -333,8 +340,8 @@ export class Leadership {
       return
     }
     if (view.revision === 0 && this.mayServe(this.#now)) {
-      // The store has lost the record. Standbys wait a full lease for a missing record, so rewrite it before they take
-      // over.
+      // The lease record has vanished from the store while this clock leads. Standbys take over once it has been
+      // missing for a full lease, so rewrite it now.
       this.#nextCallMs = this.#now.steadyMs
       return
     }
@@ -353,7 +360,7 @@ export class Leadership {
     }
     this.#hasStore = false
     this.#nextCallMs = this.#now.steadyMs + this.#options.leaseMs / pollsPerLease
-    // If the release cannot be written, the standbys wait for the lease to expire.
+    // Shut down even though the lease could not be released. The standbys then wait for it to expire.
     if (this.#ending === 'wanted') this.#end()
   }
 

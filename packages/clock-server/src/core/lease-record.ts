@@ -1,6 +1,6 @@
 /**
- * The only state that replicated clocks share: one record in a compare-and-set store. It holds the leader, the lease
- * duration and the ceiling together, so that one comparison guards them all.
+ * The lease record, which is the only election state that replicated clocks share. It holds the leader, the lease
+ * duration and the upper bound on timestamps together, so that one compare-and-set guards them all.
  */
 import {
   count,
@@ -20,7 +20,7 @@ export interface LeaseRecord {
   readonly leader: string
   /** The address at which servers reach the leader. */
   readonly place: ClockAddress
-  /** A standby that has seen this record unchanged for this long, plus 10 %, may replace it. */
+  /** The lease duration. A standby may take over once it has seen no renewal for this long, plus 10 %. */
   readonly leaseMs: number
   /** No clock has issued a timestamp at or above this value. */
   readonly ceiling: Timestamp
@@ -28,7 +28,9 @@ export interface LeaseRecord {
   readonly released: boolean
 }
 
-/** The record as the store has it. Every write gets a revision above all before; 0: there is no record. */
+/**
+ * The stored lease record with its revision, which increases with every write. Revision 0 means that no record exists.
+ */
 export interface LeaseView {
   readonly revision: number
   readonly record: LeaseRecord | undefined

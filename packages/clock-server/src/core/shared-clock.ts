@@ -1,10 +1,11 @@
 /**
- * A replicated clock. As the leader, it is an ordinary clock whose ceiling is in the shared store. As a standby, it
- * redirects clients to the leader.
+ * One replica of a replicated clock server. As the leader it issues timestamps, and as a standby it redirects clients
+ * to the leader.
  *
- * Timestamps are granted only below the stored ceiling, which only the writer of the latest record can raise, and each
- * term starts at the previous term's ceiling. So no timestamp is issued twice, despite pauses and lost messages.
- * Monotonicity across clients also depends on the lease: see `leadership.ts`.
+ * Timestamps are issued only below an upper bound (the ceiling), which is part of the shared lease record. Only the
+ * clock that last wrote that record can raise the ceiling, and each new leader starts at the previous one's. So no
+ * timestamp is issued twice, despite pauses and lost messages. Monotonicity across clients also depends on the lease:
+ * see `leadership.ts`.
  */
 import type { ClockMessage, Timestamp } from '@jwp/protocol'
 import {
@@ -43,7 +44,7 @@ export class SharedClock {
   #served = 0
   #refused = 0
   #notLeader = 0
-  /** Requests that wait for the first write after an idle period. */
+  /** Timestamp requests that wait for this clock to renew or acquire the lease after an idle period. */
   #held: Request[] = []
 
   constructor(options: LeadershipOptions) {
@@ -95,8 +96,8 @@ export class SharedClock {
   }
 
   /**
-   * Creates the `ClockCore` when this clock becomes leader, passes it each newly stored ceiling, and discards it when
-   * the term ends.
+   * Creates the `ClockCore` when this clock becomes leader, passes it each newly stored upper bound on timestamps, and
+   * discards it when the term ends.
    */
   #follow(effects: SharedClockEffect[], now: Moment): void {
     const { ceiling } = this.leadership

@@ -1,6 +1,7 @@
 /**
- * The clock's ceiling on disk. It is replaced atomically and fsynced before use, so a machine crash leaves the old or
- * the new value. An unreadable file is an error, since restarting from zero could repeat timestamps.
+ * The file that stores the clock's upper bound on issued timestamps (the ceiling). It is replaced atomically and
+ * fsynced before use, so a machine crash leaves the old or the new value. An unreadable file is an error, since
+ * restarting from zero could repeat timestamps.
  */
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -40,7 +41,10 @@ export class CeilingFile {
     return existsSync(this.path)
   }
 
-  /** @throws CeilingFileError when there is a file, but no ceiling in it. */
+  /**
+   * Returns the stored upper bound on timestamps, or 0 if the file does not exist.
+   * @throws CeilingFileError if the file is unreadable or invalid
+   */
   read(): Timestamp {
     try {
       const text = readFileSync(this.path, 'utf8')

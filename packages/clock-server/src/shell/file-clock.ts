@@ -1,4 +1,4 @@
-/** A standalone clock, which stores its ceiling in a file. */
+/** A standalone clock server, which stores the upper bound on its issued timestamps in a file. */
 import { existsSync } from 'node:fs'
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { nodeAlarmClock } from '@jwp/lines'
@@ -25,7 +25,9 @@ export class FileClock implements ClockEngine {
   readonly #core: ClockCore
   readonly #driver: MachineDriver<ClockInput, ClockEffect>
   readonly #unlock: () => void
-  /** A warning, set if an earlier clock used this path and its ceiling file is missing. */
+  /**
+   * A warning to log if a clock has used this path before, but the file with its upper bound on timestamps is missing.
+   */
   readonly loss: string | undefined
 
   /** @throws CeilingFileError or a file system error */
@@ -43,7 +45,8 @@ export class FileClock implements ClockEngine {
       throw error
     }
     this.#driver = new MachineDriver<ClockInput, ClockEffect>(this.#core, {
-      // Uses the wall clock, on which the ceiling from before a restart is also based.
+      // Use wall-clock time, so that it is comparable with the upper bound on timestamps that was stored before a
+      // restart.
       clock: nodeAlarmClock(Date.now),
       execute: (effects) => {
         for (const effect of effects) this.#execute(effect)
@@ -110,9 +113,9 @@ const missingFileWarning = (path: string): string =>
   `${path} is missing but was used before: restarting from this host's wall clock. Servers request timestamps above their last one, so their log gets no duplicates; other programs may see a timestamp twice. If you have a copy of the file, stop the clock and restore it`
 
 /**
- * Two clocks on one file could serve one timestamp twice.
- * @throws CeilingFileError while another living process holds the lock.
- * @returns a function that gives the lock back
+ * Locks the clock's file, since two clocks that share it could issue the same timestamp.
+ * @throws CeilingFileError if another live process holds the lock
+ * @returns a function that releases the lock
  */
 function lockFile(path: string): () => void {
   try {

@@ -309,7 +309,10 @@ function checkValues(options: Options, given: object, others: readonly string[],
   if (fault !== undefined) throw new CannotStartClock('bad-option', fault)
 }
 
-/** Where the clock's ceiling lives by default: it must outlive the process and the login, unlike the runtime folder. */
+/**
+ * The default path of the file with the clock's upper bound on issued timestamps. It is in the user's state directory,
+ * because the system's runtime directory does not survive a logout.
+ */
 function defaultCeilingPath(port: number): string {
   const { JWP_RUNTIME_DIR, XDG_STATE_HOME } = process.env
   const folder = JWP_RUNTIME_DIR ?? join(XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'jwp')

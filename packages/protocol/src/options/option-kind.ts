@@ -51,7 +51,7 @@ export const milliseconds: OptionKind<number> = {
   show: String,
 }
 
-/** A whole number above 0 of what `unit` names. */
+/** An option whose value is a positive integer. `unit` names what it counts. */
 export function count(unit: string, placeholder = '<n>'): OptionKind<number> {
   return {
     placeholder,

@@ -40,7 +40,7 @@ export function linesOfSummary(summary: SimulationSummary): string[] {
     ...summary.coverage.flatMap(linesOfCoverage),
     `healed after ${Math.round(healedInMs.median)} ms (median), ${Math.round(healedInMs.most)} ms (max)`,
     ...linesOfUnchecked(summary),
-    // Scripts may match this last line.
+    // Keep the wording of this last line stable, since scripts may match it.
     failures.length === 0
       ? 'all guarantees held'
       : `${failures.length} ${failures.length === 1 ? 'seed' : 'seeds'} violated a guarantee: ${failures.map(({ seed }) => seed).join(' ')}`,

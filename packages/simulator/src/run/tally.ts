@@ -19,7 +19,10 @@ export interface SimulationSummary {
   readonly acknowledgedChecked: number
   /** For each guarantee, in alphabetical order: how many cases were checked, how many were excused, and why. */
   readonly coverage: RunResult['coverage']
-  /** The number of runs in which total order was guaranteed, and of the other runs by reason. */
+  /**
+   * Counts the simulation runs in which total order was guaranteed (`holds`), and the others by the reason why it was
+   * not.
+   */
   readonly order: Readonly<Record<RunResult['orderPromise'], number>>
   /** Runs in which clients saw different orders while total order was not guaranteed. */
   readonly orderBrokenUnpromised: number

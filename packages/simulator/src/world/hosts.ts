@@ -35,7 +35,7 @@ export class Hosts {
   readonly #disks = new Map<string, Disk>()
   /** Starts servers for autoscaling. Undefined if the plan has none. */
   readonly #provisioner: Provisioner | undefined
-  /** How often a server has got another address. */
+  /** For each server name, how often it has restarted at a new address. */
   readonly #moves = new Map<string, number>()
   /** Servers of another version, by the host that each runs or ran on. */
   readonly #foreign = new Map<string, ForeignServer>()
@@ -57,7 +57,7 @@ export class Hosts {
     this.add({ ...this.#serverPlans.get(host)!, speaks })
   }
 
-  /** `foreign` runs on that host until its own server starts again. */
+  /** Registers an incompatible server as running on this host, until the host's normal server is restarted. */
   occupy(host: string, foreign: ForeignServer): void {
     this.#foreign.set(host, foreign)
   }
@@ -94,8 +94,8 @@ export class Hosts {
     const disk = plan.disk === true ? this.diskOf(name) : undefined
     const isContinued = disk !== undefined && before?.options.disk === disk && !disk.isFull
     const { minInSync } = this.#plan
-    // Before a strict cluster's first term, the founder must not get a parent, or all servers would wait for each
-    // other.
+    // If the server that is to found a strict cluster restarts before the first term, do not configure a parent for it.
+    // Otherwise every server would wait to join another.
     const mustFound = before?.core.status().strict?.term === 0
     const server = new ServerProcess(this.#parts, {
       address: this.addressOf(name),

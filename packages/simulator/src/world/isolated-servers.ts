@@ -48,8 +48,8 @@ function connectedComponents(alive: readonly ServerProcess[]): ServerProcess[][]
 }
 
 /**
- * The hosts that this server would contact and reach, which excludes those that have changed address. A child contacts
- * none while it has a parent, but reports its configured parent up the tree.
+ * The hosts through which this server links its tree to others: its children, and those whose current address it would
+ * try. A server that has a parent tries none itself, but reports the address of its configured parent towards the root.
  */
 function hostsKnownTo(server: ServerProcess, hostAt: ReadonlyMap<string, string>): string[] {
   const { role, childIds, contacts } = server.core.inspect()

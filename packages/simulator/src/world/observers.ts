@@ -1,6 +1,6 @@
 /**
- * Everything that can be seen of a world from outside its cores. Checkers and transcripts are observers; what they
- * conclude never flows back into the run.
+ * The events that a simulation reports to its observers, such as checkers and transcripts. What observers conclude
+ * never influences the simulation.
  */
 import type {
   Address,
@@ -31,7 +31,10 @@ export interface Observer {
   readonly watchesTopics?: true
   serverStarted?(server: ServerProcess): void
   serverTurnBegins?(server: ServerProcess): void
-  /** All observers share one `inspection` of the core, since turns are frequent. */
+  /**
+   * A server has finished handling a batch of inputs. That is frequent, so all observers share one `inspection` of its
+   * state.
+   */
   serverTurnEnded?(server: ServerProcess, inspection: Inspection): void
   /** A server is about to process a timestamp grant from the clock. */
   serverGranted?(server: ServerProcess, start: Timestamp, count: number): void
@@ -82,7 +85,7 @@ export interface Observer {
   workerReports?(worker: Worker, text: string): void
   /** Describes a change that a room's watcher sees, for transcripts. */
   occupantSees?(name: string, text: string): void
-  /** The worker knows that its server has read the outcome of this run. */
+  /** A worker has learnt that its server has received the outcome of this job execution. */
   workerSettled?(run: JobRun): void
   accountOwned?(client: AccountHolder): void
   accountLost?(client: AccountHolder, info: string): void

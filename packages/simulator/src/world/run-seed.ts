@@ -82,8 +82,8 @@ function worldOf(plan: WorldPlan, platform: Platform): { judge: Judge; world: Wo
 }
 
 /**
- * A client with the smallest window reads four messages per round trip, however fast the cluster is. It gets twice the
- * time, but only while the servers and all other clients have recovered.
+ * The time limit for recovery after the faults. It is doubled if the only ones still behind are clients with a
+ * flow-control window of 4, since they read only four messages per round trip, however fast the cluster is.
  */
 function recoveryLimitMs(world: World): number {
   const { clients, healWithinMs } = world.plan
@@ -136,7 +136,7 @@ function healAndCheck(world: World, judge: Judge): RunResult {
   // A connection that died before its CONNECT arrived is closed after 10 s.
   if (isSteady && world.mqttClients.length > 0)
     world.advanceUntil(() => whyTooManyClients(world) === undefined, 10_250)
-  // A periodic `keep` entry for idle sessions may be in flight just now.
+  // Wait for convergence once more, since a periodic log entry that keeps idle sessions alive may be in flight.
   if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs, 10)
   judge.judgeEnd()
   return {
@@ -211,7 +211,8 @@ function watchPresence(world: World, judge: Judge): void {
   const lastIndexes = (): number[] => world.alive().map((server) => server.core.inspect().lastIndex)
   let before = lastIndexes()
   world.advance(presenceWithinMs)
-  // An event stream may notice a dead connection only now, and its new login is logged.
+  // Start over if the server-sent events client has only now noticed a dead connection and reconnected, since its login
+  // makes the log grow.
   if (world.eventSources[0]?.connections !== connections) return watchPresence(world, judge)
   const why = whyPresenceIsWrong(world)
   if (why !== undefined) judge.accuse('presence matches the connections', why)

@@ -1,7 +1,6 @@
 /**
- * One record in etcd, over the JSON gateway that every etcd since 3.4 has on its client port. Two calls are all
- * that is needed: a read, and a write that compares. Reads are linearizable (etcd's default), so an etcd that was cut
- * off from the others does not answer with something old.
+ * Reads and compare-and-set writes of one etcd key, over the JSON gateway that etcd 3.4 and later has on its client
+ * port. Reads are linearizable (etcd's default), so a partitioned etcd member cannot return a stale value.
  */
 import { MalformedMessage } from '@jwp/protocol'
 import type { EtcdGateway } from './etcd-gateway.js'
@@ -139,7 +138,9 @@ export class EtcdRecord<Value> {
     }
   }
 
-  /** Rejects a changed cluster id: a different or recreated etcd does not have the stored ceiling. */
+  /**
+   * Rejects a changed etcd cluster id. A different or recreated etcd lacks the stored upper bound on issued timestamps.
+   */
   #checkCluster(cluster: string | undefined): void {
     if (cluster === undefined) throw this.#unusableEndpoint('the response has no cluster ID')
     this.#cluster ??= cluster

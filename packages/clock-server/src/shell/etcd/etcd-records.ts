@@ -1,4 +1,6 @@
-/** What the clocks keep in etcd. */
+/**
+ * The two values that replicated clocks store in etcd: the leader's lease, and a strict cluster's term and membership.
+ */
 import { leaseRecordFromWire, type LeaseRecord } from '@jwp/clock-server/core'
 import { clusterRecordShape } from '@jwp/protocol/internal'
 import type { RecordStore } from '../record-keeper.js'

@@ -1,6 +1,7 @@
 /**
- * Makes changes durable: writes them to the journal at once, and later checkpoints thousands together into the tables.
- * Short-lived state, such as most of the queue, therefore never reaches the tables.
+ * Makes state changes durable: appends them to the write-ahead journal at once, and later checkpoints thousands
+ * together into the LMDB tables. Short-lived state, such as most entries that are queued for the root, therefore never
+ * reaches the tables.
  */
 import type { StoreChange } from '@jwp/server/core'
 import type { ChangeGroup } from './change-bytes.js'
@@ -44,7 +45,8 @@ export class ChangeKeeper {
       hasManyRows(change) || this.writer.bringsNewFormat(change)
     if (group.changes.some(isForTables)) return this.#keepInTables(group)
     if (this.journal.isFull || this.#count >= maxChanges) {
-      // The other journal file is free only after its checkpoint. Until then publishers wait, as for any slow disk.
+      // The journal must switch to its second file, which cannot be reused until its checkpoint has finished. Meanwhile
+      // publishers wait, as they would for a slow disk.
       if (this.#writing !== undefined) return this.#settle().then(() => this.keep(group))
       this.#startCheckpoint()
     }

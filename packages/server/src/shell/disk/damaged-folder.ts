@@ -1,4 +1,4 @@
-/** The content of a data folder is not what was written there. */
+/** The start-up errors for a data folder that is corrupt or otherwise unusable. */
 import { CannotStart } from '../server-process-options.js'
 import { describeTrouble } from './disk-trouble.js'
 import { isDamage } from './record.js'

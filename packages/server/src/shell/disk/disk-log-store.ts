@@ -14,7 +14,7 @@ export class DiskLogStore implements LogStore {
   readonly #table: Tables['log']
   readonly #blocks: LogBlocks
   #prefetching: Promise<void> | undefined
-  /** The last read-ahead covers readers in this range. */
+  /** The range of log indexes in which a read needs no new read-ahead, because the last one covers it. */
   #prefetched: readonly [LogIndex, LogIndex] = [0, 0]
 
   constructor(tables: Pick<Tables, 'log'>, blocks: LogBlocks) {

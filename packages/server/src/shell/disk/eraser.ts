@@ -17,7 +17,7 @@ export interface EraserNeeds {
   /** The delay from a drop of log entries to the first erasure step. */
   readonly delayMs: number
   readonly journal: Pick<Journal, 'wipeIdleFile'>
-  /** Resolves when nothing reads the tables as of an older transaction. */
+  /** Resolves when no reader is still using an older LMDB snapshot. */
   readonly endOldReads: () => Promise<void>
   /** Asks for a checkpoint. */
   readonly onDue: () => void

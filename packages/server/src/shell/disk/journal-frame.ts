@@ -41,7 +41,9 @@ export function sealFrame(frame: Buffer, number: number, seed: number): void {
   frame.writeUInt32LE(crc32(frame.subarray(lengthAt), seed), checksumAt)
 }
 
-/** Builds a seal, which records that all writes up to this number are complete. */
+/**
+ * Builds an end marker: an empty frame which records that all journal writes up to this sequence number are complete.
+ */
 export function sealAfter(number: number, seed: number): Buffer {
   const seal = Buffer.allocUnsafe(frameHeadBytes)
   sealFrame(seal, number, seed)

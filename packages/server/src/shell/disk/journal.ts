@@ -37,7 +37,10 @@ const seedAt = title.length
 const seedChecksumAt = seedAt + 4
 const framesFrom = seedChecksumAt + 4
 
-/** A file is sparse and this long from the start, so truncation is detectable. Only the last frame may reach further. */
+/**
+ * Each journal file is created as a sparse file of this length, so a shorter one must have been truncated. Only its
+ * last frame may extend beyond this length.
+ */
 const fileBytes = 8_388_608
 /** At this size the journal switches files. A checkpoint takes about four times as much memory. */
 const fullAtBytes = 4_194_304
@@ -129,7 +132,8 @@ export class Journal {
     const { handle, seed } = this.#files[this.#current]!
     sealFrame(frame, this.#number + 1, seed)
     if (this.#sync) return this.#writeAndFlush(handle, frame)
-    // Without fsync the kernel only copies the bytes. The thread pool would cost more, and add a turn.
+    // Without fsync, a write only copies bytes into the kernel's cache, so do it synchronously. Using the thread pool
+    // would cost more, and add an event-loop turn.
     for (let at = 0; at < frame.length;)
       at += writeSync(handle, frame, at, frame.length - at, this.#position + at)
     this.#written(frame)
@@ -185,7 +189,7 @@ export function makeJournal(folder: string): void {
 }
 
 /**
- * What was written after this number, and the number of the last write.
+ * Reads the journal's changes after sequence number `after`, and returns them with the last write's number.
  * @throws DamagedData
  */
 export function readJournal(folder: string, after: number): { groups: ChangeGroup[]; number: number } {

@@ -3,9 +3,9 @@
  *
  * A block never changes its key. Truncation removes the blocks that begin after the new end. A block that spans the end
  * keeps its stale tail, which is ignored: a block is valid up to the start of the next one, and the last up to the
- * log's end. Likewise, a block is removed when all its valid entries are at or below the base.
+ * log's end. Likewise, when old entries are dropped, a block is removed only once all its valid entries are.
  *
- * Appends from many turns are buffered until they fill blocks, or the transaction ends.
+ * Appended entries are buffered until they fill blocks, or the transaction ends.
  */
 import type { BatchLimits, LogIndex } from '@jwp/protocol'
 import { asPublisherId, countOf, inBatches, LogRun, packLog, unpackLog } from '@jwp/protocol'
@@ -30,7 +30,7 @@ export class LogBlocks {
   #end: LogIndex
   #checkpoint: LogCheckpoint
   #blankedUpTo: LogIndex = 0
-  /** The last entries up to the end, which no block holds yet. */
+  /** The newest log entries, buffered until they are written as blocks. */
   #gathered: LogRun[] = []
   #gatheredCount = 0
   readonly #scratch = Buffer.allocUnsafeSlow(2 * blockLimits.maxBytes)
@@ -51,7 +51,10 @@ export class LogBlocks {
     return this.#checkpoint
   }
 
-  /** The transaction is committed. @param changeNumber its last change, if it had any */
+  /**
+   * Records that the LMDB transaction has committed.
+   * @param changeNumber the sequence number of the last state change in it, if it had any
+   */
   committed(changeNumber = this.#checkpoint.changeNumber): void {
     this.#checkpoint = { base: this.#base, end: this.#end, changeNumber }
   }
@@ -89,7 +92,8 @@ export class LogBlocks {
   }
 
   append(from: LogIndex, runs: readonly LogRun[]): void {
-    // Entries that were dropped before they could be written leave a gap.
+    // Flush the buffer if the new entries do not directly follow it. That happens when the log has dropped entries
+    // before they could be written.
     if (from !== this.#end + 1) this.write()
     for (const run of runs) this.#gathered.push(run)
     const count = countOf(runs)

@@ -26,13 +26,17 @@ export class OtherBlocks {
     this.#count = 0
   }
 
-  /** @param index the log's new base, which increases with each call */
+  /**
+   * Stores the indexes of the non-message entries that the log has just dropped.
+   * @param index the last dropped log index, which increases with each call
+   */
   append(index: LogIndex, others: readonly LogIndex[]): void {
     if (others.length === 0) return
     this.tables.digests.put(this.tables.others, index, encodeRecord(others))
     this.#blocks.push([index, others.length])
     this.#count += others.length
-    // The exact limit is applied on reading. This only keeps the table from growing.
+    // Remove whole old blocks to bound the table's size. The indexes are trimmed to exactly `maxRememberedOthers` when
+    // they are loaded.
     while (this.#count - this.#blocks[0]![1] >= maxRememberedOthers) {
       const [oldest, count] = this.#blocks.shift()!
       this.#count -= count

@@ -11,7 +11,8 @@ const zeros = Buffer.alloc(windowBytes)
 export const isZero = (bytes: Buffer): boolean => bytes.equals(zeros.subarray(0, bytes.length))
 
 /**
- * Nothing else may write between the ranges meanwhile. The file does not grow.
+ * Fills these byte ranges with zeros, without extending the file. The bytes between nearby ranges are read and written
+ * back, so nothing else may change them meanwhile.
  * @throws a system error
  */
 export async function overwrite(path: string, ranges: readonly ByteRange[], sync: boolean): Promise<void> {

@@ -1,4 +1,6 @@
-/** One projection's table in a data folder, in the layout that the projection declares. */
+/**
+ * Persists one table of state derived from the log (a projection) in LMDB, in the key layout that the table declares.
+ */
 import type { StoredBase, StoredTable } from '@jwp/server/core'
 import type { Database, RangeOptions } from 'lmdb'
 import { decodeRecord, encodeRecord } from './record.js'
@@ -66,7 +68,7 @@ export class ProjectionStore {
   get #range(): RangeOptions {
     const { layout, name } = this.table
     if (layout === 'value') return { start: name, end: name, inclusiveEnd: true }
-    // `0` is the character after `/`.
+    // This range covers exactly the keys that start with `name/`, because `0` follows `/` in ASCII.
     return layout === 'records' ? { start: this.#prefix, end: `${name}0` } : {}
   }
 

@@ -35,7 +35,7 @@ interface Piece {
 export class QueueBlocks {
   readonly #piecesOf = new Map<PublisherId, Piece[]>()
   #nextNumber = 1
-  /** The entries queued in the current transaction. */
+  /** The entries added to the outbound queue in the current transaction, which are not written yet. */
   readonly #queued = new RunTable()
   readonly #touched = new Set<QueueBlock>()
 
@@ -47,7 +47,7 @@ export class QueueBlocks {
     this.#index({ number, left: countOf(runs), gone: [...gone] }, runs)
   }
 
-  /** Applies one change: first its removals, then its additions. */
+  /** Removes the `unqueued` entries from the outbound queue, and then adds the `queued` ones. */
   change(queued: readonly EntryRun[], unqueued: readonly NumberRange[]): void {
     for (const [publisher, firstN, count] of unqueued) {
       this.#queued.take(publisher, firstN, count)
@@ -86,7 +86,10 @@ export class QueueBlocks {
     }
   }
 
-  /** Dequeues the stored entries in this range of numbers. */
+  /**
+   * Removes this publisher's entries from the stored outbound queue, from sequence number `firstN` up to but excluding
+   * `endN`.
+   */
   #take(publisher: PublisherId, firstN: number, endN: number): void {
     const pieces = this.#piecesOf.get(publisher)
     if (pieces === undefined) return

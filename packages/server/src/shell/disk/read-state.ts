@@ -109,8 +109,8 @@ export function fact<Value>(
 }
 
 /**
- * The format of a folder and the server that it belongs to; undefined in a new one. Changes nothing in a folder that
- * has a format, whichever it is.
+ * Reads a data folder's format version and the name of the server that owns it. Both are undefined for a new folder. An
+ * initialised folder is not modified, even if its format is unknown.
  * @throws DamagedData
  */
 export async function identify(

@@ -13,8 +13,8 @@ const valueBytes = 9
 
 interface StoredDigests {
   /**
-   * `starts` and `journal` reveal stale digests: older releases do not update digests, but raise one of these counters
-   * with every write.
+   * Copies of the folder's counters of server starts and journal writes. Older releases raise one of those with every
+   * write but do not update the digests, so a mismatch means that the digests are stale.
    */
   readonly starts: number
   readonly journal: number
@@ -26,7 +26,10 @@ interface KeyWriter {
   writeKey(key: Key, target: Buffer, at: number): number
 }
 
-/** All writes go through here, within a transaction that ends with `store`. */
+/**
+ * Writes rows and keeps each table's digest up to date. All writes must use this class, and each transaction must end
+ * by calling `store`.
+ */
 export class TableDigests {
   readonly #root: RootDatabase
   readonly #facts: Database<Buffer>

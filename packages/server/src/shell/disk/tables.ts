@@ -45,11 +45,17 @@ export interface Tables {
   readonly digests: TableDigests
   /** Small metadata values, by name. */
   readonly facts: Database<Buffer, FactName>
-  /** First index → record of a block of log entries, valid up to the next block's first index or the log's end. */
+  /**
+   * Blocks of log entries, keyed by their first index. Each is valid up to the next block's first index or the log's
+   * end.
+   */
   readonly log: Database<Buffer, number>
-  /** Number of the block → record of a block of queued entries. */
+  /** The outbound queue: blocks of entries that are waiting to be logged, keyed by block number. */
   readonly queue: Database<Buffer, number>
-  /** Number of a block → record of those of its entries that have left the queue: `[publisher, first n, count]`. */
+  /**
+   * For each block of `queue`, the entries that have since been dequeued, as `[publisher, first sequence number,
+   * count]`.
+   */
   readonly unqueued: Database<Buffer, number>
   /** Each publisher's highest sequence number among the entries that the log has dropped. */
   readonly marks: Database<number, string>

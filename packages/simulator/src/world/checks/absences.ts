@@ -25,8 +25,8 @@ export class Absences extends Checker implements Observer {
   }
 
   /**
-   * Whether the device was offline for longer than the backlog age in this period. During a partition or fork, the
-   * other side sees it as offline.
+   * Whether the device may have expired in this period, by being offline for longer than backlogs are kept. Time during
+   * which the cluster was split counts as offline, since that is how the other side sees it.
    */
   mayBeForgotten(visitor: string, fromMs: number, toMs: number): boolean {
     const { plan, servers } = this.world

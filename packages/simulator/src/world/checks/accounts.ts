@@ -41,7 +41,8 @@ export class Accounts extends Checker implements Observer {
     log: readonly { readonly registers: RegisterBody | undefined }[],
     sha256Hex: (text: string) => string,
   ): void {
-    // Each side of a fork knows only its own registrations.
+    // A client may lose a name that it had registered only if it was served from a diverged log, since the other side
+    // could then register the same name.
     for (const { host, what } of this.lost)
       if (this.run.forks.seenBy(host).length === 0) this.accuse('I3 one order', what)
     const winners = new Map<string, RegisterBody>()

@@ -114,7 +114,10 @@ export class AcknowledgedSurvive extends Checker implements Observer {
     }
   }
 
-  /** False during a merge, while the server still has entries from the losing tree that it must resend. */
+  /**
+   * Whether everything that the server has applied is also in its root's log. That is false during a merge, while it
+   * still has entries from the losing side that it must resend.
+   */
   #isOnItsRootsBranch(by: ServerProcess): boolean {
     const root = this.run.witnesses.rootOf(by)
     const { lineage, applied } = by.core.inspect()

@@ -1,11 +1,12 @@
 /**
  * Checks the backlogs of intermittently connected users against the final log, per device. With the offline policy
  * `missed`, a user gets everything published while the log shows it as connected, and no other message from before its
- * login. With `all`, it also gets what was published in between. Confirmed messages are never redelivered.
+ * login. With `all`, it also gets what was published while it was offline. Confirmed messages are never redelivered.
  *
- * A confirming client counts as having received what it has read. So does a plain client if no fault delays it: what it
- * had not read when it was killed was written less than a second earlier, and returns to its backlog. After a delay or
- * a logout, a plain client counts as having received everything written to its socket.
+ * A message counts as received once the client has read it. Plain clients, which use no protocol extensions, cannot
+ * confirm what they have read. If one is killed, the messages written to it in the last second return to its backlog.
+ * That does not cover messages that a fault has delayed, or a client that logs out, so in those cases a message counts
+ * as received once it is written to the socket.
  */
 import type { DurableBody, ClientCommand, ClientId, LevelBody, ServerCommand } from '@jwp/protocol'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
@@ -33,7 +34,10 @@ interface LoginRecord {
   /** The connection's number, since a user may log in twice in one turn. Undefined if it closed within that turn. */
   readonly number: number | undefined
   readonly beganAtMs: number
-  /** The client library resumed at its own log position, so the user's logged backlog does not apply. */
+  /**
+   * Whether the client resumed a session. Delivery then continues from the log position that the client sent, not from
+   * the one stored for the user.
+   */
   readonly isResumed: boolean
   /** The server's applied index at the login. Messages up to it come from the backlog. */
   readonly appliedUpTo: number
@@ -47,7 +51,10 @@ interface LoginRecord {
 
 type Cursors = NonNullable<Confirmation['cursors']>
 
-/** The durable filters that one confirmation reported as behind. */
+/**
+ * A client's report that it has handled some durable filters only up to an earlier log position than its other
+ * messages.
+ */
 interface Hold {
   readonly visit: string
   readonly atMs: number
@@ -140,7 +147,10 @@ export class Backlog extends Checker implements Observer {
     return this.run.forks.seenBy(...visits.map(({ host }) => host))
   }
 
-  /** @param index the message's index on the fork's branch */
+  /**
+   * Whether the user logged in at a server whose log had diverged, after that server had applied the message.
+   * @param index the message's index in that diverged log
+   */
   #precededLogin(index: number | undefined, visitor: string, { servers, toMs }: Fork): boolean {
     return (
       index !== undefined &&
@@ -178,7 +188,8 @@ export class Backlog extends Checker implements Observer {
       ...visit.had.map(({ key }) => key),
       ...(visit instanceof VisitClient ? visit.read : []),
     ])
-    // Unless a fault delays it, what is written to a plain client is read within a second, or is in the backlog again.
+    // Plain clients do not confirm deliveries, so a server assumes that they read each message within a second. Count a
+    // written message as received if a fault may have delayed it for longer, or if the client logged out.
     const written = this.#logins
       .filter(({ visit }) => visitorOf(visit) === user.plan.name && !this.#confirmsDeliveries(user, visit))
       .flatMap((connection) =>
@@ -201,7 +212,8 @@ export class Backlog extends Checker implements Observer {
     const forgottenUpTo = this.absences.mayBeForgotten(name, 0, this.world.elapsedMs) ? since : 0
     const excuse = (key: string, index: number): string | undefined => {
       if (index <= forgottenUpTo) return absentTooLong
-      // The side of a fork that did not know the user kept no backlog for it.
+      // A reported loss is also permitted if the log had diverged, since the side that did not know the user kept no
+      // messages for it.
       if (this.losses.wasReported(name, key))
         return this.losses.excuse(name, key) ?? excuseOnEitherSide(forks, key, index)
       // A merge can move a message from before a login to after it.
@@ -273,10 +285,12 @@ export class Backlog extends Checker implements Observer {
   }
 
   /**
-   * Checks that confirmed messages are not redelivered. A confirmation sent long enough before the disconnect has
-   * reached the server, and is logged unless that server dies. Link latencies differ, so the next login may be logged
-   * before the disconnect. The user then appears continuously connected and may get its last messages twice, but not
-   * from the same server, which knows of the confirmation without the log.
+   * Checks that messages which a client has confirmed are not redelivered. Only confirmations sent well before the
+   * disconnect count. They have reached the server, and are logged unless it dies.
+   *
+   * Link latencies differ, so a login at another server may be logged before the disconnect, and may then get the last
+   * messages again. Such logins are exempt. A login at the same server is not, since that server received the
+   * confirmation itself.
    */
   #judgeOnce(user: User, model: PresenceModel, log: ShadowLog): void {
     const forks = this.#forksOf(user)
@@ -298,7 +312,7 @@ export class Backlog extends Checker implements Observer {
             (loginOf(user, other, model)?.index ?? 0) > leftAt),
       )
       if (later.length === 0) continue
-      // The client may have been redirected before it stopped.
+      // The connection may have ended before the client process did, for example through a redirect.
       const endedMs = Math.min(endedAtMs, visit.lostAtMs ?? Infinity)
       const confirmations: readonly Confirmation[] = visit.confirmed
       const sent = confirmations.filter(({ atMs }) => atMs + receivedWithinMs < endedMs)
@@ -312,8 +326,8 @@ export class Backlog extends Checker implements Observer {
         ? delayedByFault
         : forks.find(({ first, toMs }) => first <= leftAt && toMs >= this.elapsedAt(connection[0]!.beganAtMs))
             ?.excuse
-      // A confirmation does not cover the messages of a durable filter that this or a concurrent client of the device
-      // reports as behind.
+      // A durable filter's messages may be redelivered despite the confirmation if this client, or a concurrent one of
+      // the same device, has reported an earlier position for that filter.
       const behind = [
         ...cursors,
         ...this.#heldDuring(connection[0]!, leftAt),
@@ -358,9 +372,9 @@ export class Backlog extends Checker implements Observer {
   }
 
   /**
-   * The filter positions that other clients of the same device reported as lagging, from the start of this connection
-   * until their servers learnt of its end. Messages after those positions may be redelivered even if this connection
-   * confirmed them (docs/reference/guarantees.md).
+   * The durable filters on which other clients of the same device were lagging while this connection was open, with the
+   * positions that they reported. The connection counts as open until their servers learn of its end. Messages after
+   * those positions may be redelivered even if this connection confirmed them (docs/reference/guarantees.md).
    */
   #heldDuring({ visit, beganAtMs }: LoginRecord, leftAt: number): Cursors {
     return this.#holds

@@ -194,5 +194,5 @@ type Mark = readonly [publisher: string, n: number]
 
 const bodyOf = (body: Uint8Array): AccountChange => jsonOf(body) as AccountChange
 
-/** Whether the second mark is the same entry as the first, or a later entry of the same publisher. */
+/** Whether the second argument identifies the same log entry as the first, or a later entry of the same publisher. */
 const isAt = ([publisher, n]: Mark, [by, last]: Mark): boolean => by === publisher && last >= n

@@ -1,6 +1,7 @@
 /**
- * Compare-and-set is linearizable. A message enters the log between its call and its answer, so the log is the order to
- * check: each attempt succeeds exactly if it names the last success before it, and its client is told which.
+ * Checks that compare-and-set publishes are linearizable. Each is logged between its call and its response, so the log
+ * gives the order to check. An attempt must succeed exactly if the value that it expects is that of the last successful
+ * attempt, and its client must be told the true outcome.
  */
 import { counterTopic } from '../processes/counter-client.js'
 import { Checker } from './checker.js'

@@ -1,6 +1,7 @@
 /**
- * `$sys/clients` has an event for every MQTT connection in the log, repeats one only across a change of root, and ends
- * with the true state of each client, whichever servers have crashed or merged.
+ * Checks the connect and disconnect events on `$sys/clients`, despite crashes and merges. Every MQTT connection in the
+ * log must have an event, events may repeat only across a change of root, and each client's last event must match its
+ * true state.
  */
 import { isOnline, recipientOf } from '@jwp/protocol'
 import { clientsTopic } from '@jwp/protocol/internal'
@@ -15,7 +16,7 @@ interface LoggedEvent {
   readonly username: string
   readonly protocol: string
   readonly online: boolean
-  /** The event's publisher was not the root of the term that logged it. */
+  /** Whether the event was logged by a different root than the one that published it. */
   readonly isLate: boolean
 }
 

@@ -30,7 +30,7 @@ export class Connectivity {
     this.fingerprint = JSON.stringify([this.healthy.map(({ id }) => id), hosts, cuts])
   }
 
-  /** Whether `size` servers, this one among them, all reach each other and the clock. */
+  /** Whether this server belongs to a group of `size` servers that can all reach each other and the clock server. */
   isInQuorum(server: ServerProcess, size: number, among = this.#withClock): boolean {
     if (!among.includes(server)) return false
     const others = this.#neighbours.get(server)!.filter((other) => among.includes(other))

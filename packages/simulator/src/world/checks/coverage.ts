@@ -21,7 +21,11 @@ export class CoverageCounter {
     this.checked += count
   }
 
-  /** @param reason a clause that can follow "because", without names or numbers of the run */
+  /**
+   * Counts cases in which the guarantee did not apply.
+   * @param reason a clause that can follow "because". Cases are grouped by it, so it must not contain names or numbers
+   * specific to one simulation run
+   */
   excuse(reason: string, count = 1): void {
     if (count > 0) this.excused[reason] = (this.excused[reason] ?? 0) + count
   }

@@ -1,6 +1,7 @@
 /**
- * A session with a password resumes with its ticket, which vouches only for the current password. A login with a token
- * is renewed before it expires, lasts as long as its client was told, and no longer.
+ * Checks the handling of credentials. A client with a password must resume its session with a login ticket, which lets
+ * the server skip hashing, but only for the current password. A login with a token must be renewed before it expires,
+ * and must last as long as the client was told, and no longer.
  */
 import type { ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
@@ -21,7 +22,10 @@ interface Grant {
 
 export class Credentials extends Checker implements Observer {
   readonly #grants = new Map<ServerProcess, Map<ClientId, Grant>>()
-  /** The last answer with an expiry, until the client renews or logs in again. */
+  /**
+   * For each client, the last server response that announced when its login expires. It is removed when the client
+   * renews or logs in again.
+   */
   readonly #unrenewed = new Map<ClientProcess, ServerCommand>()
   readonly judged = { tickets: 0, renewals: 0, expiredTokens: 0 }
 

@@ -1,6 +1,6 @@
 /**
- * A server that is drained ends up without clients and children, as long as there is another one for them.
- * In strict mode, its drain is done only if `--min-in-sync` servers are not draining.
+ * Checks that a drained server ends up without clients and children, provided that another server can take them. In
+ * strict mode, the drain may be reported as done only if at least `--min-in-sync` servers are not draining.
  */
 import type { World } from '../world.js'
 

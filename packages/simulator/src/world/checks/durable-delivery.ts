@@ -28,7 +28,7 @@ interface Position {
   readonly index: LogIndex
 }
 
-/** One filter of one device. */
+/** The lifetime of one device's durable subscription to one filter. */
 interface Span {
   readonly filter: string
   /** The client's log position at the first request. It must get no earlier message. */
@@ -47,7 +47,7 @@ interface Span {
   isForgotten: boolean
 }
 
-/** A login whose answer had to list a confirmed subscription. */
+/** Records whether a login response listed a durable subscription that the cluster had confirmed earlier. */
 interface Listing {
   readonly host: string
   readonly span: Span
@@ -62,11 +62,12 @@ interface Device {
   readonly spans: Span[]
   /** The messages that the device has received, with their log positions. */
   readonly got: Map<string, Position & { readonly topic: string }>
-  /** The messages received by clients that read all filters in one stream. */
+  /** The messages received by clients that read all their filters together, rather than in a separate loop for each. */
   readonly gotByAll: Set<string>
   /**
-   * Messages that first arrived after a later one from the same publisher, because they preceded the subscription on a
-   * branch that a merge replaced. The library drops them to keep each publisher's order.
+   * Messages that first arrived after a later one from the same publisher. That happens if a message was logged before
+   * the subscription began, but a merge of diverged logs moved it after that point. The client library drops such
+   * messages to keep each publisher's order.
    */
   readonly overtaken: Set<string>
   /** For each client process: the highest sequence number received from each publisher, and its epoch. */
@@ -74,8 +75,8 @@ interface Device {
   /** The device was told of lost messages up to this index. */
   missedUpTo: LogIndex
   /**
-   * The highest log index that a client of the device has confirmed or logged in at. It caps the `startsAfter` that the
-   * checker accepts from a server for a new filter.
+   * The highest log index that a client of the device has confirmed or logged in at. A server may postpone the start of
+   * a new subscription (`startsAfter`) up to this index, but no further.
    */
   confirmedUpTo: LogIndex
 }
@@ -133,7 +134,8 @@ export class DurableDelivery extends Checker implements Observer {
             over: undefined,
             isForgotten: false,
           })
-        // The earlier request may have been lost when its client died.
+        // An earlier, unconfirmed SUBSCRIBE may have been lost when its client died, so the subscription may start at
+        // this request's lower position.
         else if (span.told === undefined && command.durable === true && here.index < span.asked.index)
           span.asked = here
       }
@@ -207,7 +209,8 @@ export class DurableDelivery extends Checker implements Observer {
     const { visitor, gotByAll, overtaken, programs, missedUpTo } = device
     const { filter, told, over, isForgotten, keptFrom = 0, startsAfter = 0 } = span
     const loops = [...programs.keys()].flatMap((program) => loopsOf(program) ?? [])
-    // Unsubscribing discards what a loop has not handled.
+    // Skip subscriptions that expired or were never confirmed. Also skip ended ones if the client reads each filter in
+    // its own loop, since unsubscribing discards that loop's unhandled messages.
     if (isForgotten || told === undefined || (over !== undefined && loops.length > 0)) return
     const origin = this.run.forks.at(told)
     // If all servers on the log branch with the subscription have died, it is lost until the device subscribes again.
@@ -220,7 +223,8 @@ export class DurableDelivery extends Checker implements Observer {
       const isUnknown = index < madeAgainAt
       if (origin !== undefined && (over !== undefined || byFork !== undefined || isUnknown))
         return origin.excuse
-      // The device may have unsubscribed on an abandoned branch, at an index that says nothing about the final log.
+      // If the log diverged, the device may have unsubscribed on the side that was abandoned. The index at which it did
+      // so then says nothing about the final log.
       if (byFork !== undefined && (over !== undefined || overtaken.has(key))) return byFork
       if (index > missedUpTo || !this.losses.wasReported(visitor, key)) return undefined
       if (index < keptFrom) return 'the message had left a log before the subscription was confirmed'
@@ -273,7 +277,8 @@ export class DurableDelivery extends Checker implements Observer {
       atMs,
       isListed,
     } of listings) {
-      // A subscription made after the log forked exists on only one side, so a login on the other side may not list it.
+      // A subscription made while the log had diverged exists on only one side, so a login on the other side may not
+      // list it.
       const excuse = this.absences.mayBeForgotten(visitor, toldMs, atMs)
         ? absentTooLong
         : forks.find(

@@ -18,8 +18,9 @@ export class EventStreams extends StreamChecker {
   }
 
   /**
-   * Checks that events arrive in log order. The order may restart at a reconnect across a fork: the new server may not
-   * know the term in the client's last event id, and then starts the stream over.
+   * Checks that server-sent events arrive in log order. The order may restart if the client reconnects to a server
+   * whose log has diverged. That server may not know the term in the client's last event id, and then starts the stream
+   * over.
    */
   #judgeOrder({ options: { name }, got, resumptions }: EventSourceClient): void {
     const forks = this.run.forks.seenBy(name)

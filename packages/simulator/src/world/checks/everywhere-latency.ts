@@ -28,7 +28,10 @@ export class EverywhereLatency extends Checker implements Observer {
   readonly #acknowledged = new Map<ClientProcess, number>()
   /** The progress of the lowest applied index, ascending in time and index. */
   #steps: Step[] = []
-  /** When something last happened to the tree or the network. */
+  /**
+   * The time of the last event that may delay acknowledgements, such as a fault, a login, or a server starting or
+   * stopping.
+   */
   #troubleMs = 0
   #isOver = false
   /** The number of acknowledgements that were checked. */

@@ -1,8 +1,9 @@
 /**
- * Finds the branches of the log that some server applied and that the final log does not continue.
+ * Finds forks: branches of the log that some server applied, but that the cluster later abandoned.
  *
- * A fork excuses nothing by itself, since a faulty server can cause one. It counts only if it arose while the faults
- * had suspended total order (`order-precondition.ts`), and then only for its messages and the clients that it served.
+ * A bug can cause a fork too, so a fork alone does not relax any check. It does so only if it arose while the injected
+ * faults had suspended the guarantee of total order (`order-precondition.ts`). Even then, only the branch's messages
+ * and the clients served from it are exempt.
  */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -17,23 +18,29 @@ interface ForksNeeds {
   readonly precondition: OrderPrecondition
 }
 
-/** An abandoned branch that the guarantees permit. Times count from the start of the run. */
+/**
+ * A branch of the log that diverged and was abandoned, under faults that permit this. Times count from the start of the
+ * simulation run.
+ */
 export interface Fork {
   readonly excuse: string
-  /** The first index at which the branch differs from the final log. */
+  /** The first index at which the abandoned log branch differs from the log that the cluster ended up with. */
   readonly first: LogIndex
-  /** The end of the final log when the last server left the branch. */
+  /** The index that the surviving log had reached when the last server left the abandoned branch. */
   last: LogIndex
   /**
-   * The key of the last entry that the branch shares with the final log. The cluster may have been unable to commit
-   * from when that entry was logged until the branch began at `fromMs`.
+   * The key of the last entry before the logs diverged. The disruption may have begun as early as that entry, since the
+   * cluster may have been unable to commit from then until `fromMs`.
    */
   readonly commonKey: string | undefined
   readonly fromMs: number
   toMs: number
-  /** The entries of the branch, with their indexes there. A merge appends them to the final log, unless they are lost. */
+  /**
+   * The keys of the abandoned log branch's entries, with their indexes in it. A merge appends these entries to the
+   * surviving log, unless they are lost.
+   */
   readonly keys: Map<string, LogIndex>
-  /** The servers that applied any entry of the branch. */
+  /** The servers that applied any entry of the abandoned log branch. */
   readonly servers: Set<ServerProcess>
 }
 
@@ -64,7 +71,10 @@ export class Forks implements Observer {
   /** All applied entries by position, each inserted after its predecessor. */
   readonly #applied = new Map<string, AppliedEntry>()
   readonly #newest = new Map<ServerProcess, AppliedEntry | undefined>()
-  /** By client host and epoch: the furthest entry that a server had applied when it wrote to that client. */
+  /**
+   * Records which log branches each client was served from. By client host and epoch, it holds the last entry that a
+   * server had applied when it sent something to that client.
+   */
   readonly #served = new Map<string, Map<string | undefined, AppliedEntry>>()
   readonly #servedInTurn = new Set<string>()
   readonly #forkOf = new Map<AppliedEntry | undefined, Fork>()
@@ -115,22 +125,22 @@ export class Forks implements Observer {
       fork.last = final.findLastIndex(({ appliedMs }) => appliedMs <= fork.toMs) + 1
   }
 
-  /** The fork whose branch has this position. */
+  /** The abandoned log branch that contains this epoch and index, if any. */
   at(position: Position): Fork | undefined {
     return this.#forkOf.get(this.#applied.get(idOf(position)))
   }
 
-  /** A fork whose branch has this entry. */
+  /** An abandoned log branch that contains the entry with this key, if any. */
   holding(key: string): Fork | undefined {
     return this.all.find(({ keys }) => keys.has(key))
   }
 
-  /** A fork that existed at some time in this period. */
+  /** An abandoned log branch that existed at some time in this period, if any. */
   during(fromMs: number, toMs: number): Fork | undefined {
     return this.all.find((fork) => fork.fromMs <= toMs && fork.toMs >= fromMs)
   }
 
-  /** The forks from whose branches any of these clients was served. */
+  /** The abandoned log branches that a server was following when it sent something to one of these clients. */
   seenBy(...hosts: readonly string[]): Fork[] {
     const served = hosts.flatMap((host) => [...(this.#served.get(host)?.values() ?? [])])
     return this.all.filter((fork) => served.some((entry) => this.#forkOf.get(entry) === fork))
@@ -180,8 +190,8 @@ export class Forks implements Observer {
 }
 
 /**
- * Why a guarantee does not apply to an entry that either side of one of these log forks ordered. `index` is its index
- * in the final log.
+ * If the entry was logged while the log had diverged, on either the abandoned or the surviving branch, returns why the
+ * guarantees do not apply to it. `index` is its index in the final log.
  */
 export function excuseOnEitherSide(forks: readonly Fork[], key: string, index = 0): string | undefined {
   return forks.find(({ keys, first, last }) => keys.has(key) || (index >= first && index <= last))?.excuse

@@ -29,7 +29,7 @@ export class GroupHistory {
   readonly lostMembers: LogIndex[] = []
   /** Whether a server returned any job undelivered, because it lacked the message or the ACLs denied it. */
   readonly hasObstacles: boolean = false
-  /** The index of the first member's entry. */
+  /** The log index at which the first consumer joined, and so created the group. */
   readonly createdAt: LogIndex = Infinity
   readonly terms: number = 0
   readonly #done = new Map<string, LogIndex>()

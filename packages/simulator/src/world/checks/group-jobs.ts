@@ -19,12 +19,13 @@ import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
 const askEveryMs = 1_000
 
 const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
-/** The key of a lease begins with its log index. */
+/** The log index at which the job was assigned to its worker. The lease id starts with that index. */
 const leasedAt = ({ lease = '' }: JobRun): LogIndex => Number.parseInt(lease)
 
 /**
- * Sorts a job's executions in the order of their assignment. Within one attempt, an execution that was handed back to
- * the group comes first, even if it reached its worker later and also finished there.
+ * Sorts a job's executions in the order in which they were assigned. A job that is handed back to the group keeps its
+ * attempt number, so one attempt can have several executions. The one that was handed back sorts first, even if it
+ * reached its worker later and also finished there.
  */
 const byHandout = (a: JobRun, b: JobRun): number =>
   a.attempt - b.attempt || isDone(a) - isDone(b) || leasedAt(a) - leasedAt(b) || a.atMs - b.atMs
@@ -38,7 +39,10 @@ export class GroupJobs extends GroupOperation implements Observer {
    * not yet.
    */
   readonly #loggedBy = new Map<JobRun, LogIndex>()
-  /** The membership under which each run was settled. A redelivered run must be settled again. */
+  /**
+   * For each job execution, the worker's group membership in which it reported the outcome. If the job is redelivered
+   * after the worker rejoins, the outcome must be reported again.
+   */
   readonly #settledIn = new Map<JobRun, Membership>()
   readonly #unlogged = new Map<ServerProcess, JobRun[]>()
   readonly #askedMs = new Map<ServerProcess, number>()
@@ -123,7 +127,7 @@ export class GroupJobs extends GroupOperation implements Observer {
     const open: string[] = []
     for (const job of history.jobs) {
       const runs = runsOf.get(job.key) ?? []
-      // Each side of a fork assigns the jobs that were unfinished when it began.
+      // When the log diverges, both sides assign the jobs that were unfinished at that point, so those may run twice.
       const fork = forks.all.find(
         ({ first, last, keys }) =>
           keys.has(job.key) || (job.index <= last && !history.isDoneBefore(job, first)),
@@ -148,7 +152,8 @@ export class GroupJobs extends GroupOperation implements Observer {
       } else if (runs.some(({ outcome }) => outcome === 'done')) this.judged.done++
       else if (job.index > history.createdAt || isRequired(job.key)) open.push(job.key)
     }
-    // Add the jobs that the losing side of a merge had already dropped from its log.
+    // Also count as unfinished the jobs that never reached the final log, because the losing side of a partition had
+    // dropped them before the merge.
     for (let index = 1; index <= log.entries.length; index++)
       open.push(...skippedKeys(log, index).filter((key) => isRequired(key) && !runsOf.has(key)))
     const { missed } = this.world
@@ -187,7 +192,10 @@ export class GroupJobs extends GroupOperation implements Observer {
       this.accuse('no job is lost', `${name} lacks ${open.length}, from ${open[0]} on, and reports ${missed}`)
   }
 
-  /** Whether all servers have unlimited history, or one such server has been in the tree throughout. */
+  /**
+   * Whether some server is certain to store every job. That holds if none has a limited history, or if one without a
+   * limit has been in the cluster throughout.
+   */
   get #isHeldSomewhere(): boolean {
     const { servers, plan } = this.world
     if (plan.servers.every(({ historyBytes }) => historyBytes === undefined)) return true

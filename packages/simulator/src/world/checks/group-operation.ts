@@ -15,7 +15,7 @@ import { GroupRights } from './group-rights.js'
 const maxSuspectsInARow = 3
 
 export class GroupOperation extends GroupRights {
-  /** @param workers the members of one group, which is at rest */
+  /** @param workers the workers of one consumer group that has no jobs left */
   protected judgeOperation(workers: readonly Worker[], history: GroupHistory, missed: number): void {
     const unplanned = this.world.workers
       .flatMap(({ memberships }) => memberships)
@@ -35,8 +35,9 @@ export class GroupOperation extends GroupRights {
     const counter = this.run.coverage.of('moves and suspect jobs hold up no group', 'groups')
     if (!counter.checksUnless(this.run.forks.all[0]?.excuse)) return
     for (const worker of workers) for (const move of worker.moves) this.#judgeMove(worker, move, history)
-    // Check the alternation only with one member and the default log size: other members could take the new jobs, and
-    // history reads may be delayed.
+    // Check that jobs suspected of crashing workers alternate with new jobs. This needs a single worker, since others
+    // could take the new jobs. It also needs the default log size, since jobs that must be read from the history may be
+    // delayed.
     if (workers.length === 1 && this.world.plan.limits?.retentionBytes === undefined)
       this.#judgeTurns(workers[0]!, history)
   }
@@ -46,7 +47,8 @@ export class GroupOperation extends GroupRights {
     { from, tookMs, dropped }: Move,
     { gone, hasObstacles }: GroupHistory,
   ): void {
-    // A server that was declared gone may have lost the jobs before the move.
+    // A redirected worker need not keep its jobs if it resumed slowly, or a server could not deliver some job. Nor if a
+    // server was declared dead, since the jobs may then have been revoked before the redirect.
     if (tookMs > simulatedTiming.movedWithinMs / 2 || hasObstacles || gone.length > 0) return
     for (const run of dropped) {
       const what = `${plan.name} ran ${run.key} when ${from.server.id} redirected it`
@@ -56,7 +58,10 @@ export class GroupOperation extends GroupRights {
     }
   }
 
-  /** Reports suspect jobs that keep running alone, although the member has free slots and a new job is waiting. */
+  /**
+   * A job suspected of crashing workers is run with no other job beside it. Checks that a series of such jobs does not
+   * starve a new job that is waiting.
+   */
   #judgeTurns({ plan, runs }: Worker, { jobs }: GroupHistory): void {
     if (plan.concurrency === 1 || plan.resumes !== true) return
     let streak: JobRun[] = []
@@ -69,7 +74,7 @@ export class GroupOperation extends GroupRights {
       if (run.membership !== streak[0]?.membership) streak = []
       const [first] = streak
       if (run.attempt === 1 && first !== undefined && streak.length > maxSuspectsInARow) {
-        // A lease is named after the index of its assignment.
+        // A lease id starts with the log index at which its job was assigned.
         const waited = (jobs.find(({ key }) => key === run.key)?.index ?? Infinity) < parseInt(first.lease!)
         if (waited)
           this.accuse('suspects starve no job', `${run.key} waited for ${streak.length} jobs that ran alone`)

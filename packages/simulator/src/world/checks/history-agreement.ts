@@ -1,6 +1,7 @@
 /**
- * Once the cluster has settled, a message that one server returns is in every page that spans its timestamp, at any
- * server and from any server's cursor, unless that page reports a gap or the message may have expired.
+ * Checks that all servers return the same history once the cluster has recovered. A message that one server returns
+ * must be in every page that covers its timestamp, whichever server served the page or issued its cursor. Pages that
+ * report a gap, and messages that may have expired, are exempt.
  */
 import type { Page, Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
@@ -68,7 +69,10 @@ export class HistoryAgreement extends Checker {
     return sightings
   }
 
-  /** Servers expire independently, and an age limit that was lifted may have reached only some of them. */
+  /**
+   * The shortest age limit that was ever set for this topic. Even one that was lifted counts, since servers expire
+   * messages independently, and some may have enforced it.
+   */
   #shortestAgeMs(topic: string): number {
     const { faults, limits } = this.world.plan
     const ages = faults.flatMap((fault) =>

@@ -1,7 +1,7 @@
 /**
- * Checks that a history page reports a `removed` gap only if a message after its cursor really is gone. This applies
- * only while no server has lost a range of its history. A server still returns messages that it is about to evict, so
- * reads made after the faults have ended also count as evidence of the removal.
+ * Checks that a history page reports removed messages only if a message after its cursor really is gone. This applies
+ * only while no server has lost a range of its history. A server may still return a message that it is about to evict,
+ * so it is enough if the message is missing from a read after the faults have ended.
  */
 import { filtersOverlap } from '@jwp/protocol'
 import type { Walk } from '../processes/history-reader.js'
@@ -25,7 +25,8 @@ export class HistoryGaps extends Checker {
         const hasCursor = !walk.isBackward && page !== walk.pages[0]
         if (hasCursor && next !== undefined && publishedMs.get(next.key)! <= expiredMs) continue
         judged++
-        // A reader that changes servers between pages may have got from another server what this one lacks.
+        // Also consider complete reads from the reporting server alone. A reader that changes servers between pages may
+        // have got the missing message from another one.
         const own = walks
           .filter(({ at, filter }) => at === page.server && filter === walk.filter)
           .filter(({ pages }) => pages.at(-1)?.end.more === false)
@@ -41,7 +42,10 @@ export class HistoryGaps extends Checker {
     return judged
   }
 
-  /** The retention, or the age of a policy that has applied to some of these topics. */
+  /**
+   * The shortest age limit that may have applied to this filter's topics: the default retention, or that of any
+   * overlapping policy.
+   */
   #shortestAgeMs(filter: string): number {
     const { faults, limits } = this.world.plan
     const ages = faults.flatMap((fault) =>

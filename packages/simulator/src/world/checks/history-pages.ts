@@ -24,7 +24,10 @@ import { keysOf, nameOf, spansOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
 import { matchesTopic } from './topic-matching.js'
 
-/** How many of a topic's newest messages fit into its share of the smallest simulated log. */
+/**
+ * How many of the low-traffic topic's newest messages must survive a flood on other topics. That many fit into one
+ * topic's share of the smallest simulated log.
+ */
 const quietCount = 3
 /** A server first measures its disk at its first tick. */
 const firstMeasuredMs = 100
@@ -189,7 +192,8 @@ export class HistoryPages extends Checker implements Observer {
 
   #isKept({ entries }: ShadowLog, index: number, atMs: number): boolean {
     const { key, topic = '', timestamp } = entries[index - 1]!
-    // The other side of a partition, or a log that died, may have had stricter policies and further purges.
+    // If the log has ever diverged, consider the policies and purges of all its branches. An abandoned one may have
+    // removed more than the final log shows.
     const since = isOneHistory(this.run) ? index : 0
     const changes = since > 0 ? entries : this.run.shadow.policyChanges
     if (topic === secretTopic || isRoom(topic) || timestamp <= purgedUpTo(changes, topic)) return false

@@ -60,7 +60,10 @@ export class HistoryRemoval extends Checker {
     return this.#judgeLimits(walks, entries) + (hasSnapshot ? 0 : this.#judgeDisks(entries))
   }
 
-  /** A message that a count limit had excluded when a change of policy was requested is in no later page. */
+  /**
+   * Checks that changing a retention policy does not bring messages back. One that exceeded a count limit when the
+   * change was requested must appear in no later history page.
+   */
   judgeExpired(walks: readonly Walk[], { entries }: ShadowLog): void {
     const guarantee = 'expired messages stay expired'
     const coverage = this.run.coverage.of(guarantee, 'policy changes')
@@ -100,8 +103,8 @@ export class HistoryRemoval extends Checker {
   }
 
   /**
-   * Returns an excuse if a merge undid a policy change that overlaps this filter. Until the merge, that policy applied
-   * on the losing side, and may have kept messages that expired on the other.
+   * Returns a reason to skip the check if a retention policy that overlaps this filter was changed on the side of a
+   * partition that lost the merge. That side may have kept messages that expired on the other.
    */
   #undoneChange(entries: Entries, filter: string): string | undefined {
     const isUndone = this.run.shadow.policyChanges.some(

@@ -7,7 +7,7 @@ import type { ShadowLog } from './log-shadow.js'
 import { StreamChecker } from './stream-checker.js'
 
 export class InboxDelivery extends StreamChecker {
-  /** The number of inbox messages that a client had to get. */
+  /** The number of inbox messages whose delivery was checked. */
   judged = 0
 
   judge({ entries }: ShadowLog, readers: readonly RoomClient[]): void {

@@ -86,11 +86,13 @@ export interface Verdict {
   readonly chosen: number
   /** Checked deliveries to durable subscriptions. */
   readonly durable: number
-  /** Gaps that clients were told of. */
+  /** The number of times that clients were notified of missed messages. */
   readonly gaps: number
   /** Messages that subscribers could not process, and skipped. */
   readonly passedOver: number
-  /** Requests refused from, and sent to, servers with an incompatible version. */
+  /**
+   * How many requests from servers with an incompatible version were refused, and how many were sent to such servers.
+   */
   readonly foreign: { readonly refused: number; readonly asked: number }
   /** How often a run of log entries was split in the middle, by cause. */
   readonly cutsInRuns: Readonly<CutsInRuns>
@@ -110,15 +112,15 @@ export interface Verdict {
   readonly credentials: Readonly<Credentials['judged']>
   /** ACL checks: messages that subscribers had to get, and messages that they must not get. */
   readonly rights: { readonly allowed: number; readonly forbidden: number }
-  /** Messages in inboxes that their owners had to get. */
+  /** The number of messages to private inbox topics whose delivery was checked. */
   readonly letters: number
   /** Messages that servers refused, and that no client may receive. */
   readonly refused: number
-  /** Replayed and retained messages that late subscribers had to get. */
+  /** The numbers of replayed and of retained messages whose delivery to new subscriptions was checked. */
   readonly past: { readonly replayed: number; readonly retained: number }
-  /** Messages that pages of history had to hold. */
+  /** The numbers of cases checked in history reads. */
   readonly history: Readonly<HistoryPages['judged']>
-  /** Messages and wills that MQTT subscribers had to get, and wills that they must not. */
+  /** The numbers of cases checked for MQTT deliveries, merges after partitions, and wills. */
   readonly mqtt: Readonly<MqttDelivery['judged'] & MqttMerges['judged'] & MqttWills['judged']>
   /** Requests of a greedy user that quotas have refused. */
   readonly quotaRefusals: number
@@ -231,8 +233,9 @@ export class Judge {
     this.#jobs,
     this.#founders,
     this.#roomPresence,
-    // `KeptDeadlines` must precede the queries, which run after a server's turn. A query that finds damaged history
-    // makes a repair due, which the server schedules only in its next turn.
+    // `KeptDeadlines`, which checks that each server's timer covers all its due work, must run before the operator
+    // queries. A query that finds damaged history makes a repair due, but the server updates its timer only in its next
+    // turn.
     new KeptDeadlines(this.#run),
     this.#queries,
     this.#liveness,

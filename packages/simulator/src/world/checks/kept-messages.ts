@@ -1,4 +1,7 @@
-/** What retention must keep, worked out from a log. Where rules overlap or change, the strictest one counts. */
+/**
+ * Computes which messages must still be stored, from the retention policies and purges in a log. Where policies overlap
+ * or change, the strictest one counts.
+ */
 import type { PolicyBody, PurgeBody } from '@jwp/protocol'
 import type { ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
@@ -15,7 +18,7 @@ export function purgedUpTo(entries: Entries, topic: string): number {
   )
 }
 
-/** The strictest limits of the topic from this index on. */
+/** The lowest age and message count limits that applied to the topic at any point from this log index on. */
 export function limitsFrom(entries: Entries, index: number, topic: string, retentionMs: number) {
   const policies = new Map<string, PolicyBody['limits']>()
   const lastSetBy = new Map<string, Entries[number]>()
@@ -44,7 +47,10 @@ export function limitsFrom(entries: Entries, index: number, topic: string, reten
   return { ageMs, messages }
 }
 
-/** Whether a byte limit among these changes may have excluded a message, given the messages from it on. */
+/**
+ * Whether a byte limit set by one of these policy changes may have evicted a message.
+ * @param newer the message and all later log entries
+ */
 export function mayExceedBytes(changes: Entries, topic: string, newer: Entries | 'unknown'): boolean {
   return changes.some(({ kind, body }) => {
     if (kind !== 'policy') return false

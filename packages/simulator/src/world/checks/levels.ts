@@ -80,7 +80,8 @@ export class Levels extends Checker implements Observer {
   }
 
   /**
-   * Whether the feature level was raised before this index, as a server that never met an older release may have done.
+   * Whether the feature level may have been raised before this index by a server that had met no older release, and so
+   * was allowed to.
    */
   #wasRaisedBelow(index: number, entryAt: Inspection['entryAt']): boolean {
     for (let below = index - 1; below > 0; below--) {

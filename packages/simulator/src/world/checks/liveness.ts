@@ -1,8 +1,8 @@
 /**
- * Liveness, as stated in docs/reference/guarantees.md: while a fault lasts, the servers that can go on do so within a
- * bound, and keep going. A server counts as serving when its probe client has logged in, published, and received its
- * own message, which takes a commit. The precondition comes from the simulated links and processes, and from the
- * clock's record.
+ * Checks liveness as stated in docs/reference/guarantees.md: while a fault lasts, the servers that can still work must
+ * resume service within a time limit, and keep serving. Each server has a probe client, and counts as serving when that
+ * client has logged in, published, and received its own message, which takes a commit. Which servers can still work is
+ * derived from the simulated links and processes, and from the in-sync set stored at the clock server.
  */
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -17,7 +17,10 @@ const recoveryMs = 10_000
 const failoverMs = 3_000
 /** A cluster counts as healthy this long after its last fault. */
 const calmMs = 1_000
-/** Once service has resumed, a probe's latest delivered message is never older than this. */
+/**
+ * The longest permitted interruption once service has resumed, measured as the age of the last message that a server's
+ * probe client got back.
+ */
 const longestGapMs = 1_000
 const diskTimeoutMs = 5_000
 const sampleEveryMs = 50
@@ -32,9 +35,12 @@ interface Period {
   readonly fromMs: number
   /** The period began with the failure of one server in a healthy cluster. */
   readonly isFailover: boolean
-  /** Added to the bounds: a hung disk is noticed only at `--disk-timeout`, and so is its recovery. */
+  /**
+   * Extra time allowed for recovery around a disk hang, since a server may take `--disk-timeout` to notice both the
+   * hang and its end.
+   */
   readonly extraMs: number
-  /** The cases that are counted already. */
+  /** The cases already added to the coverage statistics in this period, so that repeated samples count once. */
   readonly counted: Set<string>
 }
 

@@ -1,6 +1,6 @@
 /**
- * An entry leaves the log only beyond the plan's `--retention-age` or `--retention-bytes`. Other checkers accept a gap
- * or a `skip` entry only for entries that have expired by this reckoning.
+ * Checks that servers drop log entries only once they exceed `--retention-age` or `--retention-bytes`. Other checkers
+ * accept a reported loss only for entries that this one regards as expired.
  */
 import type { LogIndex } from '@jwp/protocol'
 import { clockJumpsMs } from '../faults/disturbances.js'
@@ -53,7 +53,10 @@ export class LogRetention implements Observer {
     return expiredMs !== undefined && expiredMs <= atMs
   }
 
-  /** Replays omit a message that is too old even while the log still has it. */
+  /**
+   * Whether a replay may omit this entry: some server has dropped it, or it is older than the retention even though the
+   * log still has it.
+   */
   isBeyondLimits(key: string, atMs: number): boolean {
     return (
       this.hasExpired(key, atMs) ||

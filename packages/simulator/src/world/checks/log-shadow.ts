@@ -50,7 +50,7 @@ export const entryKey = (publisher: string, n: number): string => `${publisher}:
 
 export class LogShadow implements Observer {
   readonly #logs = new Map<ServerProcess, ShadowLog>()
-  /** What was seen at each (epoch, index), by any server or client. */
+  /** The entry that any server or client has seen at each epoch and index. */
   readonly #written = new Map<string, ShadowEntry>()
   readonly #accuse: Accuse
   /** The number of applied entries that servers truncated, which is expected only after a partition. */
@@ -61,7 +61,10 @@ export class LogShadow implements Observer {
   readonly loggedAgain = new Set<string>()
   /** The policy changes and purges of all terms, including those that a merge has skipped or that died with a log. */
   readonly policyChanges: ShadowEntry[] = []
-  /** Entries that a merge's losing side had dropped and whose publisher had expired, so no `skip` can report them. */
+  /**
+   * Entries that were lost in a merge without being reported. The losing side had already dropped them from its log and
+   * forgotten their publisher, so it could not list them in a `skip` entry.
+   */
   readonly goneWithoutTrace = new Set<string>()
   /** Called when an entry appears at a position at which no log has had it. */
   onNewEntry: ((key: string) => void) | undefined
@@ -141,7 +144,10 @@ export class LogShadow implements Observer {
     log.hasJustDropped = log.dropped > before
   }
 
-  /** Records the entries that vanish without a trace. Call before truncating the log to `end`. */
+  /**
+   * Records the already dropped entries after `end` whose publisher has expired, so that their loss cannot be reported.
+   * Call before truncating the log to `end`.
+   */
   #noteGone(log: ShadowLog, end: number): void {
     const forgotten = new Set<string>()
     for (; log.dropped > end; log.dropped--) {

@@ -136,7 +136,8 @@ export class MemoryBounds extends Checker implements Observer {
 
   #see(server: ServerProcess): void {
     const seen = this.#seen.get(server) ?? []
-    // In strict mode an entry may wait long for its commit, and cannot age before that.
+    // In strict mode an entry may wait long for its commit, and retention cannot drop it before then. So measure its
+    // age from when it was applied.
     const index =
       this.world.plan.minInSync === undefined
         ? server.core.inspect().lastIndex

@@ -17,13 +17,14 @@ interface ReportedGap {
   readonly host: string
   readonly from: LogIndex
   readonly to: LogIndex
-  /** The number of missed messages that the client was told. */
+  /** The number of missed messages that the server reported to the client. */
   readonly missed: number
   keys: readonly string[]
 }
 
 export const expiredWithGap = 'the message had outlived the retention, and the subscriber got a gap'
 
+/** This observer must come after `LogShadow` in the list of observers. */
 export class Missed extends Checker implements Observer {
   /** Gaps that a server has sent and their client has not received yet. */
   #inFlight: ReportedGap[] = []
@@ -34,15 +35,13 @@ export class Missed extends Checker implements Observer {
   #fresh: ReportedGap[] = []
   /** Hosts of named users, which may have a backlog from a lost session or an earlier client process. */
   readonly #named = new Set<string>()
-  /** What was in the gaps that a client was told of. */
+  /** For each client, the keys of the entries in the log ranges that it was told it had missed. */
   readonly #reported = new Map<ClientProcess, Set<string>>()
   readonly #oversized = new Map<ClientProcess, Set<string>>()
-  /** By host: what was in the gaps that servers sent, whether or not they arrived. */
+  /** By client host, the keys of the entries that servers reported as missed, whether or not the report arrived. */
   readonly #sent = new Map<string, Set<string>>()
   /** The number of gaps that clients have received. */
   count = 0
-
-  /** This observer must come after `LogShadow` in the list of observers. */
 
   /** Whether the client knows that it will not get this message. */
   has(client: ClientProcess, key: string): boolean {
@@ -102,7 +101,8 @@ export class Missed extends Checker implements Observer {
       // stands for lost messages that another server counted.
       const rules = new RoomRules(log)
       const { applied, first } = server.core.status().log
-      // A message must also pass the ACLs at its own index, or the oldest ones that the server knows.
+      // The server need not count a message that is denied by the current ACLs, by those at the message's own index, or
+      // by the oldest ones that it still knows.
       const isDenied = (topic: string, index: number): boolean =>
         [applied, first - 1, index].some((at) => rules.isForbidden(topic, at))
       const least = this.#mayHaveBeenAway(gap.host)

@@ -121,8 +121,8 @@ export class MqttAcknowledgements extends MqttExcuses {
       const isInterrupted =
         hasEndedBy(first.worker, first.connection, first.atMs + settledWithinMs) ||
         (qos === 1 && hasEndedBy(sender, connection, completedAtMs))
-      // Look for a cut-off server behind every copy, not only the first. A paused server may deliver the original after
-      // the message was reassigned and delivered elsewhere.
+      // A duplicate is permitted if the server that delivered any of the copies was cut off, not only the first. A
+      // paused server may deliver the original after the message was reassigned and delivered elsewhere.
       const cutOff = copies
         .map(({ worker, connection, atMs }) =>
           this.#whyCutOff(worker.connections[connection]!.server.id, atMs),

@@ -64,7 +64,7 @@ export class MqttDelivery extends MqttExcuses {
       if (resumed.checksUnless(excuse))
         this.accuse('an MQTT session is resumed', `${name} got Session Present = 0`)
     }
-    // The two sides of a fork assign packet ids independently.
+    // Skip clients that were served from a diverged log, since the two sides assign packet ids independently.
     if (
       !this.run.coverage
         .of('MQTT packet ids are unambiguous', 'clients')
@@ -136,8 +136,8 @@ export class MqttDelivery extends MqttExcuses {
   }
 
   /**
-   * A subscription may be lost if a server that has since died acknowledged it on an abandoned log branch, and no other
-   * server has delivered for it.
+   * Why the client's subscription may have been lost, and until when. That is permitted if the server that sent the
+   * SUBACK had a diverged log and has since died, and the client got no message on a later connection.
    */
   #whySubscriptionLost(client: MqttClient): { excuse: string; untilMs: number } | undefined {
     const { connections, inbound, subscribedAtMs } = client
@@ -156,7 +156,10 @@ export class MqttDelivery extends MqttExcuses {
     return fork?.servers.has(server) === true ? { excuse: fork.excuse, untilMs } : undefined
   }
 
-  /** The end of a session costs the messages that waited in it or were in flight, and those before the next SUBACK. */
+  /**
+   * Why the client may lack this message because it lost its session. That covers messages that were queued or in
+   * flight in the old session, and those published before the new one's SUBACK.
+   */
   #whyUnsubscribed(client: MqttClient, message: Published, passedMs: number): string | undefined {
     const lost = client.lostSessions.find(
       ({ atMs, subscribedAtMs = Infinity, unreleased }) =>
@@ -175,8 +178,8 @@ export class MqttDelivery extends MqttExcuses {
       // original, so this may be a resend that arrives out of order.
       if (place === undefined || qos === 0 || published[place]!.atMs <= (client.subscribedAtMs ?? Infinity))
         continue
-      // The first copy may also be missed if it precedes a new session's subscription, which then gets the sender's
-      // resend.
+      // Likewise, a subscriber that lost its session may have missed the original before it resubscribed, and get only
+      // the sender's resend.
       if (this.#whyUnsubscribed(client, published[place]!, atMs) !== undefined) continue
       places.delete(text)
       if (place < last)

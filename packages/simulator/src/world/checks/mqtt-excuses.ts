@@ -9,7 +9,7 @@ export const overflowed = "the session's backlog had exceeded its quota"
 
 /** An upper bound for what one simulated message takes in the history. */
 const maxStoredBytes = 700
-/** A client's acknowledgement is in the log this long after the message arrived. */
+/** Within this time of receiving a message, a client has acknowledged it and the acknowledgement has been logged. */
 const recordedWithinMs = 1_000
 
 /** The QoS at which this client gets a topic; 0 also if it does not. Simulated filters end in `#`. */
@@ -21,7 +21,9 @@ export const grantedQos = ({ plan }: MqttClient, topic: string): number =>
 
 /** All times here are those of the event queue. */
 export abstract class MqttExcuses extends Checker {
-  /** A fork in this period on whose abandoned branch one of these clients had a connection. */
+  /**
+   * A divergence of the log in this period, if one of these clients had connected to a server on its abandoned side.
+   */
   protected forkOf(clients: readonly MqttClient[], fromMs: number, toMs: number): Fork | undefined {
     return this.run.forks.all.find(
       (fork) =>
@@ -37,8 +39,8 @@ export abstract class MqttExcuses extends Checker {
   }
 
   /**
-   * Why the client may have lost its session, if there is a valid reason: its quota overflowed, or the log forked. A
-   * session that begins during a fork exists on only one side.
+   * Why the client may have lost its session, if there is a valid reason: its quota overflowed, or the log diverged. A
+   * session that begins while the log has diverged exists on only one side.
    */
   protected whySessionMayEnd(client: MqttClient, lost: LostSession): string | undefined {
     if (this.#mayOverflow(client, lost)) return overflowed

@@ -15,13 +15,15 @@ const hasStayed = ({ connections }: MqttClient): boolean =>
   connections.every(({ endedBy = 'cluster' }) => endedBy === 'cluster')
 
 export class MqttMerges extends Checker {
-  /** Retained values that were compared, and clients that stayed through a partition. */
+  /**
+   * The numbers of retained messages checked, and of clients checked that stayed at their server through a partition.
+   */
   readonly judged = { retained: 0, stayed: 0 }
 
   judge({ entries }: ShadowLog): void {
     const { mqttClients, servers, plan, platform } = this.world
     if (mqttClients.length === 0 || this.run.precondition.isFoundedApart) return
-    // A full store delivers a message without retaining it.
+    // When the quota for retained messages is exhausted, a message is delivered without being retained.
     const isFull =
       this.world.greedyClients.length > 0 && this.world.alive().some((it) => isReserveUsed(it, 0))
     const isLogged = (topic: string, text: string): boolean =>

@@ -26,7 +26,7 @@ const loggedWithinMs = 1_000
 const closedWithinMs = 250
 
 export class MqttWills extends Checker implements Observer {
-  /** Wills that a subscriber had to get, and those that it must not. */
+  /** How many wills were checked for being delivered (`due`), and for not being delivered (`forbidden`). */
   readonly judged = { due: 0, forbidden: 0 }
   /** When each server last lost its parent or truncated its log. */
   readonly #cutOffMs = new Map<ServerProcess, number>()
@@ -120,7 +120,10 @@ export class MqttWills extends Checker implements Observer {
     }
   }
 
-  /** The host that the only partition cuts off from several servers with MQTT clients, in a run where no server dies. */
+  /**
+   * If the simulation's only partition isolates a single server from several others that have MQTT clients, and no
+   * server dies, returns the isolated server's host.
+   */
   #outnumbered(): string | undefined {
     const { mqttClients, plan, servers, queue, elapsedMs } = this.world
     const hosts = new Set(servers.map(({ host }) => host))
@@ -150,7 +153,8 @@ export class MqttWills extends Checker implements Observer {
     for (const [k, { will, isAccepted, endedBy, atMs }] of owner.connections.entries()) {
       const count = counts.get(will) ?? 0
       const arrivedMs = reader.inbound.arrived.findLast(({ text }) => text === will)?.atMs ?? Infinity
-      // Either side of a fork may publish a will, or lack it.
+      // While the log has diverged, both sides may publish the same will, or one may not know of it, so skip the check
+      // then.
       const fork = this.run.forks.during(
         this.elapsedAt(atMs) - loggedWithinMs,
         this.elapsedAt(arrivedMs) + loggedWithinMs,

@@ -24,7 +24,10 @@ const electionMs = 2_000
 
 /** A server that was not an in-sync child of the lost root waits up to three grace periods before it takes over. */
 const takeoverMs = 3 * simulatedTiming.graceMs + electionMs
-/** A heartbeat timeout and two polls, of four round trips each. */
+/**
+ * The round trips that an election may take: four for the heartbeat timeout, and four for each of the two polls of the
+ * other servers.
+ */
 const roundTripsPerElection = 12
 
 type Cause = Exclude<OrderPromise, 'holds'>
@@ -52,7 +55,10 @@ export class OrderPrecondition implements Observer {
   readonly #startedMs = new Map<ServerProcess, number>()
   readonly #endsMs: number[] = []
   readonly #crashesInElectionMs: number[] = []
-  /** The number of clusters founded with an empty log by servers that found no peer. They share no order. */
+  /**
+   * How many servers found no peer and started a cluster with an empty log. No order is guaranteed between such
+   * clusters.
+   */
   #founded = 0
 
   constructor(world: () => World) {
@@ -97,7 +103,8 @@ export class OrderPrecondition implements Observer {
       if (role === 'orphan') this.#crashedInElection()
       return
     }
-    // An election is still running if a server outside this root's tree has taken over, or may be about to.
+    // The root's death counts as a crash during an election if another server is already a root, or has lost its parent
+    // and may become one.
     const isAway = (other: ServerProcess): boolean => {
       const { role: otherRole, lastIndex } = other.core.inspect()
       return otherRole === 'root' || (otherRole === 'orphan' && lastIndex > 0)
@@ -137,7 +144,8 @@ export class OrderPrecondition implements Observer {
   #suspensions(): Suspension[] {
     const { plan, servers } = this.#world()
     const partitions = partitionsOf(plan.faults, new Set(servers.map((server) => server.host)))
-    // On high-latency links, what was in flight at the end of a partition prolongs it, and all timers grow.
+    // On high-latency links, any partition may break total order, and for longer: frames in flight at its end prolong
+    // it, and all timeouts grow with the latency.
     const isFar = plan.network.latencyMs[1] > highLatencyMs
     const slownessMs = isFar ? roundTripsPerElection * 2 * plan.network.latencyMs[1] : 0
     const suspend = (cause: Cause, fromMs: number, toMs: number): Suspension => ({
@@ -150,8 +158,8 @@ export class OrderPrecondition implements Observer {
         .filter((each) => isFar || (each.toMs - each.fromMs > longestPartitionMs && !this.#isLonePause(each)))
         .map(({ fromMs, toMs }) => suspend('partitioned too long', fromMs, toMs + electionMs)),
       ...this.#inSyncDeathsMs.map((atMs) => suspend('in-sync children died', atMs, atMs + takeoverMs)),
-      // A crash during an election excuses a fork only near a partition. This is stricter than the guarantee, but
-      // crashes alone have never been seen to break the order.
+      // Tolerate a diverging log after a crash during an election only if there was a partition around that time. This
+      // is stricter than the documented guarantee, but crashes alone have never been seen to break the order.
       ...this.#crashesInElectionMs
         .filter((atMs) => partitions.some((partition) => isNear(atMs, partition)))
         .map((atMs) => suspend('crash inside an election', atMs, atMs + takeoverMs)),

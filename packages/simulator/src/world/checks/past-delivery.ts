@@ -16,7 +16,7 @@ type Entries = ShadowLog['entries']
 type Begun = LateSubscription & { readonly since: { readonly index: number } }
 
 export class PastDelivery extends StreamChecker {
-  /** The number of replayed messages that subscriptions had to get. */
+  /** The number of replayed messages whose delivery was checked. */
   replayed = 0
   retained = 0
 
@@ -34,7 +34,7 @@ export class PastDelivery extends StreamChecker {
       }
   }
 
-  /** The fork whose abandoned branch may have served the history of this subscription. */
+  /** The abandoned log branch from which this subscription's replayed or retained messages may have come, if any. */
   #forkAtStart({ since, asked, askedMs, begunMs = Infinity }: Begun, reader: RoomClient): Fork | undefined {
     const { forks } = this.run
     return (
@@ -75,11 +75,12 @@ export class PastDelivery extends StreamChecker {
   }
 
   /**
-   * Delivery without duplicates is guaranteed within the retention. After a gap the program drops its retained values
-   * and gets the current ones, so each gap permits one more copy of a message, marked as retained.
+   * Checks that a subscription gets no duplicates. There is one exception: when a client is told that it has missed
+   * messages (a gap), it fetches the current retained messages again. So each gap permits one more copy of a message,
+   * marked as retained.
    */
   #judgeOnce(name: string, got: readonly LateDelivery[]): void {
-    /** For each delivered message, the number of gaps that its copies account for. */
+    /** For each delivered message, how many of the reported gaps can no longer justify another copy of it. */
     const had = new Map<string, number>()
     let isNew = false
     for (const { key, past, gaps } of got) {
@@ -113,8 +114,8 @@ export class PastDelivery extends StreamChecker {
       const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
       if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
       const from = mayBeReplayed ? late.since.index : index
-      // A replay that is requested again after a reconnect ends at the client's position. The remaining messages arrive
-      // live, so later ACL changes may apply to them.
+      // After a reconnect, the repeated replay ends at the client's log position, and the remaining messages arrive
+      // live. So any ACL change logged before the client reached such a message may apply to it.
       const passed = index <= late.since.index && late.asked === 1 ? 0 : reader.orderedWhenPassing(index)
       const verdict = rules.verdictWithin(topic!, from, Math.max(passed, mayBeReplayed ? replayedBefore : 0))
       wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index

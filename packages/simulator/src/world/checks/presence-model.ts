@@ -21,8 +21,8 @@ export interface ModelUser {
   /** The log ranges in which the user was connected, oldest first. */
   readonly windows: { readonly after: number; upTo: number }[]
   /**
-   * Log ranges in which the user was recorded as offline, but which `windows` includes. They arise when a server logs a
-   * login again because the log wrongly shows the connection as gone. That extends the previous connected period.
+   * Log ranges in which the user was first recorded as offline, and which were later added to `windows`. That happens
+   * when the log wrongly shows a connection as ended, and its server corrects that by logging the login again.
    */
   reopened?: { readonly after: number; readonly upTo: number }[]
   /** The index up to which the user has received its backlog. */
@@ -38,7 +38,7 @@ export interface ModelUser {
   wentAt: number
   /** The durable subscriptions: each filter, and the log index after which it applies. */
   readonly durable: Map<string, number>
-  /** The durable filters that do not follow the device's cursor. */
+  /** The durable filters that keep their own log position, instead of advancing with `cursor`. */
   readonly held: Set<string>
 }
 
@@ -69,7 +69,7 @@ interface PresenceBody {
   }[]
 }
 
-/** A user, or a device of it, as entries name them. */
+/** The string that identifies a user, or one of its devices, in log entries. */
 export const recipientOf = (username: string, device: string | undefined): string =>
   device === undefined ? username : `${username}\n${device}`
 export const userOf = (recipient: string): string => recipient.split('\n')[0]!
@@ -160,7 +160,8 @@ export class PresenceModel {
         ({ home, number }) => home === publisher && number === data.connection,
         data.moving,
       )
-      // The delivered position counts even if the connection's server was declared gone in the meantime.
+      // Record how far the connection had received messages, even if it was already removed because its server was
+      // declared dead.
       const user = this.users.get(data.recipient ?? '')
       if (user !== undefined) user.cursor = Math.max(user.cursor, at)
     } else if (kind === 'gone' && data.connections !== undefined) {
@@ -207,8 +208,8 @@ export class PresenceModel {
     const hadNoFilters = user.durable.size === 0
     const isNew = filters.some((filter) => !user.durable.has(filter))
     for (const filter of filters) if (!user.durable.has(filter)) user.durable.set(filter, place)
-    // A new subscription can start at a lower log index than the device's login entry. If the cursor is still at that
-    // entry, move it back, so that the subscription gets the messages in between.
+    // A new subscription can start at a lower log index than the device's login entry. If the device's delivery
+    // position (`cursor`) is still at that entry, move it back, so that the subscription gets the messages in between.
     const lastLogin = user.windows.at(-1)!.after
     if (
       isNew &&

@@ -32,7 +32,7 @@ interface Arrival extends Move {
 }
 
 export class QuietMoves extends Checker implements Observer {
-  /** By user: the hosts that are logged in under this name, and where. */
+  /** For each username, the client hosts that are logged in with it, and the server of each. */
   readonly #connected = new Map<string, Map<string, ServerProcess>>()
   /** By user: when a connection last ended other than by a redirect. */
   readonly #leftMs = new Map<string, number>()
@@ -81,7 +81,7 @@ export class QuietMoves extends Checker implements Observer {
       const told = this.#offline.find(
         (each) => each.username === username && each.index > after && each.index <= login.index,
       )
-      // Deleting an account takes its user offline, also during a move.
+      // Deleting an account rightly reports its user as offline, even while it follows a redirect.
       if (told === undefined || freed.get(told.index) === username) continue
       this.accuse(
         'who moves has not gone',

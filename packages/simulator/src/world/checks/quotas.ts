@@ -25,8 +25,8 @@ export class Quotas extends Checker implements Observer {
   readonly #rightful: string[] = []
 
   /**
-   * Records a CONNACK that rightly refuses a session for its quota. A sixteenth of the quota is reserved for other
-   * users, so a user may be refused only if it holds more than 15 times the free capacity.
+   * Records a CONNACK that is justified in refusing a session because of the quota. A user must leave one session free
+   * for others per 15 that it holds, so it may be refused only once it has reached that ratio.
    */
   serverSendsMqtt(server: ServerProcess, [packet]: readonly mqtt.ServerPacket[]): void {
     if (packet?.type !== 'connack' || packet.reason !== quotaExceeded) return
@@ -56,8 +56,9 @@ export class Quotas extends Checker implements Observer {
       this.judged += refused
       if (visit.user !== greedyUser && refused > refusedBeyondReserve)
         this.accuse('the heaviest user leaves a reserve', `${visit.name} of ${visit.user} is refused`)
-      // One connection may have more retained bytes accepted than the quota, so allow twice as many. Other connections
-      // may have freed space meanwhile, and replacing a retained message needs no extra space.
+      // Allow one connection to have twice the quota of retained bytes accepted. The total can rightly exceed the
+      // quota, because other connections may have freed space meanwhile, and replacing a retained message needs no
+      // extra space.
       if (
         accepted * (visit.retains.bytes + overheadBytes) > 2 * plan.limits!.retainedBytes! &&
         visit.retains.bytes > 50

@@ -1,6 +1,6 @@
 /**
- * Checks that subscribers get no message that the ACLs deny at its index. They must get every other message, unless it
- * was denied before their stream reached it.
+ * Checks that subscribers get no message that the ACLs denied when it was logged. They must get every other message,
+ * unless a later ACL change denied it before it could be delivered.
  */
 import { isRoom, type RoomClient } from '../processes/room-client.js'
 import type { ShadowLog } from './log-shadow.js'
@@ -8,7 +8,7 @@ import type { RoomRules } from './room-rules.js'
 import { StreamChecker } from './stream-checker.js'
 
 export class ReadingRightsChecker extends StreamChecker {
-  /** Messages that a reader had to get, and those that it must not get. */
+  /** How many messages were checked for being delivered (`allowed`), and for being withheld (`forbidden`). */
   allowed = 0
   forbidden = 0
 

@@ -32,7 +32,10 @@ export class Redirects extends Checker implements Observer {
   readonly #leavingMs = new Map<string, number>()
   readonly #redirectedMs = new Map<string, number[]>()
   #isCalm = false
-  /** Clients that logged in without a redirect during the idle period. `#sent` has those redirected in it. */
+  /**
+   * Clients that have logged in on their own since the load became balanced, and so may be redirected once. `#sent` has
+   * those that are following such a redirect.
+   */
   readonly #came = new Set<string>()
   readonly #sent = new Set<string>()
 
@@ -55,8 +58,8 @@ export class Redirects extends Checker implements Observer {
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const name = server.peerOfClient(client)
-    // Even in the idle period, an earlier fault may break a connection. Allow one redirect after the new login, which
-    // can leave one server with two clients more than another.
+    // Even after the load is balanced, an earlier fault may break a connection. The client's new login can leave one
+    // server with two clients more than another, so allow it one redirect.
     if (this.#isCalm && command.command === 'LOGIN_SUCCESS' && !this.#sent.delete(name)) this.#came.add(name)
     if (command.command !== 'REDIRECT') return
     if (server.isAskedToLeave) return this.#judgeLeaver(server, name, command)
@@ -99,9 +102,9 @@ export class Redirects extends Checker implements Observer {
   }
 
   /**
-   * Whether the limit on redirects applies to this client. It does if the client resumes a session, by which the
-   * redirect's target recognises it. Without a session, another client can take the slot reserved at the target, any
-   * number of times. Login-only clients (`visitor`) follow no redirects.
+   * Whether the limit on redirects applies to this client, which requires that it resumes a session. A redirect's
+   * target reserves a slot, and recognises the client by its session. Without one, another client can take the slot, so
+   * the client may be redirected any number of times. Login-only clients (`visitor`) follow no redirects.
    */
   #resumesSession(name: string): boolean {
     const program = this.world.plan.clients.find((client) => client.name === name)?.program

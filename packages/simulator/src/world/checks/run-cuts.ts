@@ -9,11 +9,11 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 export interface CutsInRuns {
-  /** Runs split by the batch size limit. */
+  /** How often a batch of consecutive entries was split between two replication messages. */
   batches: number
-  /** Runs split by truncation. */
+  /** How often the log was truncated in the middle of a batch of consecutive entries. */
   truncation: number
-  /** Runs split by retention. */
+  /** How often retention dropped only the first part of a batch of consecutive entries. */
   retention: number
 }
 
@@ -21,7 +21,7 @@ export class RunCuts extends Checker implements Observer {
   readonly counts: CutsInRuns = { batches: 0, truncation: 0, retention: 0 }
   readonly #lastSent = new Map<string, LogRun>()
 
-  /** Counts runs that continue from one LOG message into the next. */
+  /** Counts the batches of consecutive entries that are split between two LOG messages. */
 
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {
     if (message.type !== 'LOG') return

@@ -51,7 +51,8 @@ export class SessionHolders extends Checker implements Observer {
   #judgeTexts({ entries }: ShadowLog): Map<string, string> {
     const keyByText = new Map<string, string>()
     for (const { key, isActivity, body, topic } of entries) {
-      // What an MQTT client resends is logged again. `MqttDelivery` judges who gets it.
+      // Skip messages with `meta`, such as those from MQTT, whose resends may be logged again. `MqttDelivery` checks
+      // their delivery.
       if (!isActivity || hasMeta(body, 0)) continue
       // A dead letter has the same text as the job that failed, and is not a duplicate.
       if (topic?.startsWith('$dead/') === true) continue

@@ -56,8 +56,8 @@ export class Settled extends Checker implements Observer {
   }
 
   /**
-   * Why a fork may have moved entries that all live servers had applied. A server can become root without those entries
-   * if it founds a new cluster, or restarts after a power failure long before the others.
+   * Why entries that all live servers had applied may still have moved to other indexes. A server can become root
+   * without those entries if it founds a new cluster, or restarts after a power failure long before the others.
    */
   #excuse(fork: Fork | undefined): string | undefined {
     if (fork === undefined || fork.first === 1) return fork?.excuse

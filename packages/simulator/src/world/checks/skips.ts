@@ -1,6 +1,6 @@
 /**
- * A `skip` entry declares messages lost. That is permitted only for those that were logged on the losing side of a
- * fork, and that outlived the retention there before the merge.
+ * Checks `skip` entries, which declare messages lost when diverged logs are merged. They may cover only messages that
+ * were logged on the losing side, and expired there before the merge.
  */
 import { Checker } from './checker.js'
 import { skippedKeys, type ShadowLog } from './log-shadow.js'
@@ -9,8 +9,8 @@ export const expiredApart = 'a split of the cluster outlasted the retention'
 
 export class Skips extends Checker {
   /**
-   * Checks the `skip` entries. Returns the keys that the final log may lack because they expired on the losing side of
-   * a fork.
+   * Checks the `skip` entries. Returns the keys of the entries that the final log may lack, because they expired on a
+   * diverged log branch before it was merged.
    */
   judge(log: ShadowLog): ReadonlySet<string> {
     const { coverage, forks, retention, shadow } = this.run

@@ -6,9 +6,12 @@ import { expiredWithGap, type Missed } from './missed.js'
 
 /** Why one subscriber may lack a message. `index` is the message's index in the final log. */
 export interface StreamExcuses {
-  /** The subscriber followed an abandoned branch, which had other messages and ACLs at these indexes. */
+  /**
+   * Returns a reason if the message was logged while the subscriber was served from a diverged log, which had other
+   * messages and ACLs at these indexes.
+   */
   byFork(key: string, index: LogIndex | undefined): string | undefined
-  /** Like `byFork`, but also excuses a message that was in a reported gap. */
+  /** Like `byFork`, but also returns a reason if the subscriber was told that it has missed the message. */
   of(key: string, index: LogIndex | undefined): string | undefined
 }
 

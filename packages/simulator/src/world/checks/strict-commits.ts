@@ -1,6 +1,7 @@
 /**
- * Strict mode: all servers commit one log, and every member in the clock's record has all of it at every moment. The
- * second is what makes any takeover safe, so a broken rule shows long before a message is lost.
+ * Checks that in strict mode all servers commit the same log, and that every server which the clock server lists as in
+ * sync always has all committed entries. The latter is what makes a failover safe, so checking it exposes a bug long
+ * before a message is lost.
  */
 import { commonPrefix, cutLineage, lineageEnd, type Lineage } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'

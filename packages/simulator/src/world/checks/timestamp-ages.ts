@@ -71,7 +71,8 @@ export class TimestampAges extends Checker implements Observer {
       this.accuse('timestamps are fresh', `${server.id} got that of ${place} ${ageMs.toFixed(1)} ms before`)
     const before = this.#given.get(timestamp)
     this.#given.set(timestamp, place)
-    // A clock that lies may give one timestamp to two roots that do not know of each other.
+    // The `clock-lie` fault makes the clock repeat timestamps. Two roots that do not know of each other cannot detect
+    // that, so tolerate duplicates then.
     if (before === undefined || this.world.plan.faults.some(({ kind }) => kind === 'clock-lie')) return
     this.accuse('a timestamp is given once', `${timestamp} is that of ${before}, and of ${place}`)
   }

@@ -108,7 +108,8 @@ export class TopicDelivery extends Checker implements Observer {
           `${client.options.name} wants ${wanted.join(' ')}, and has ${held.join(' ')}`,
         )
       for (const { filter, from, had, to } of spans) {
-        // A change of filters on an abandoned branch has no position in the final log.
+        // If the client subscribed or unsubscribed on a log branch that was later abandoned, that position is not in
+        // the final log. Use the index at which the branch diverged instead.
         const [atStart, atEnd] = [forks.at(from), to && forks.at(to)]
         const last = atEnd === undefined ? (to?.index ?? Infinity) : atEnd.first - 1
         for (let index = atStart?.first ?? from.index + 1; index <= Math.min(last, entries.length); index++) {

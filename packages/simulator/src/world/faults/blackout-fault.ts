@@ -1,6 +1,6 @@
 /**
- * The power fails: all servers and the clock die at one moment, and all come back with their disks, one after the
- * other. Everything that was acknowledged is delivered as if nothing had happened.
+ * A power failure: all servers and the clock crash at once, and restart with their disks at different times. Every
+ * acknowledged message must still be delivered.
  */
 import type { Random } from '@jwp/protocol'
 import { crashablePublishers, type FaultContext, type FaultScene } from './fault-scene.js'

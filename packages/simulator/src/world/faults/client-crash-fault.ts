@@ -1,4 +1,7 @@
-/** A client dies for good: from then on only what was acknowledged to it must be delivered. */
+/**
+ * A client crashes and never returns. It cannot resend, so only its acknowledged messages are guaranteed to be
+ * delivered.
+ */
 import type { Random } from '@jwp/protocol'
 import type { FaultContext, FaultScene } from './fault-scene.js'
 

@@ -35,8 +35,9 @@ export interface ClockHang {
 
 const dayMs = 86_400_000
 /**
- * Negative skews test the clock's persisted ceiling. The largest exceeds one day, beyond which a clock may refuse
- * timestamps.
+ * Wall-clock offsets for a restarted clock server. Negative ones test that its stored upper bound keeps timestamps from
+ * going back. The largest puts timestamps more than a day ahead, so that a correct clock may later refuse to continue
+ * from them.
  */
 const skewsMs = [0, 0, 0, -3_000, 2_000, -60_000, 60_000, 1.5 * dayMs]
 

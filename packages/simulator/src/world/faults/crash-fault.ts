@@ -1,4 +1,7 @@
-/** SIGKILL: alone, in bursts, several at one moment, or timed against the election that an earlier crash has started. */
+/**
+ * Kills servers with SIGKILL: singly, in quick succession, several at once, or during the election that an earlier
+ * crash has started.
+ */
 import type { Random } from '@jwp/protocol'
 import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'

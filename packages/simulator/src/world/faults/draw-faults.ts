@@ -1,4 +1,4 @@
-/** Which families of faults a run may meet, and the schedule that a seed draws from them. */
+/** Defines the families of faults, and generates a simulation's random fault schedule from them. */
 import type { Random } from '@jwp/protocol'
 import { drawBlackouts } from './blackout-fault.js'
 import { drawCalendars } from './calendar-fault.js'

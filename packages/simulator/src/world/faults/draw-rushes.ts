@@ -1,6 +1,7 @@
 /**
- * Generates publish bursts with a fault in the middle. The fault splits runs of entries, makes the root's prefetched
- * timestamps stale, or loses piggybacked acknowledgements and reports.
+ * Generates publish bursts with a fault in the middle, to test the optimisations for high load. The fault splits
+ * batches of entries, makes the timestamps that the root has fetched in advance stale, or loses acknowledgements and
+ * progress reports that ride on other messages.
  */
 import type { Random } from '@jwp/protocol'
 import type { Limits } from '@jwp/server/core'
@@ -48,7 +49,8 @@ function drawStrike(random: Random, atMs: number, names: readonly string[], isHa
       return [{ kind: 'pause', atMs, forMs: random.pick([4, 8, 30, 100]), target }]
     case 5:
     case 6: {
-      // Usually isolates the initial root, which continues alone with a burst that its children have received in part.
+      // Usually isolate the initial root. It then keeps logging a burst of messages of which its children have only the
+      // first part.
       const side = [random.chance(0.6) ? names[0]! : random.pick(names)]
       return [{ kind: 'partition', atMs, forMs: random.pick([400, 750, 2_000]), side, direction: 'both' }]
     }
@@ -57,7 +59,7 @@ function drawStrike(random: Random, atMs: number, names: readonly string[], isHa
   }
 }
 
-/** Draws small batch and retention limits, which split the runs of entries in a burst. */
+/** Picks small limits for replication messages and the log's size, so that the batches of a publish burst get split. */
 export function drawRushLimits(random: Random): Partial<Limits> {
   return {
     batchEntries: random.pick([2, 3, 7, 1_000]),

@@ -1,6 +1,7 @@
 /**
- * A server restarts without its data and without a parent to join, so it founds a second log. Clients use that moment:
- * one takes a user's name, and an anonymous one publishes to a denied topic and floods the log.
+ * A server restarts without its data or a parent to join, so it founds a second cluster with no accounts or ACLs.
+ * Before the two merge, one client registers an existing user's name there, and an anonymous one publishes to a denied
+ * topic and floods the log.
  */
 import type { Target } from './target.js'
 import { isAnyLeft, type FaultScene } from './fault-scene.js'

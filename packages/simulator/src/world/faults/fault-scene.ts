@@ -29,7 +29,7 @@ export interface FaultScene {
     order: number,
     how: { readonly losesDisk: boolean; readonly moves: boolean },
   ): string | undefined
-  /** Starts the server of that name, with its disk, unless it lives. */
+  /** Restarts this host's server with its disk, unless it is already running. */
   startAgain(host: string): void
   /**
    * Restarts a dead server without data or a parent. The returned function sends commands over a new client connection.

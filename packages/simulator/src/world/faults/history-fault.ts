@@ -44,7 +44,10 @@ export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: Fau
   ]
 }
 
-/** A short policy that is later removed, lengthened or overridden. */
+/**
+ * Generates a retention policy that keeps only two messages, and a change one second later that removes, relaxes or
+ * overrides it.
+ */
 export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: FaultContext): HistoryFault[] {
   const about = { filter: 'team/#', by: 'operator' }
   const longer = { ...about, does: 'set', limits: { messages: 10_000 } } as const

@@ -1,6 +1,6 @@
 /**
- * A client and its server die together, the moment after the server has told it that a message is safe. No process is
- * left that could send it again: what was acknowledged must be somewhere else already.
+ * A client and its server crash together, right after the server has acknowledged a message. Neither can resend it, so
+ * this tests that it was replicated before the acknowledgement.
  */
 import type { Random } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -14,7 +14,7 @@ export interface LastWordsFault {
 }
 
 export function drawLastWords(random: Random, context: FaultContext): LastWordsFault[] {
-  // Only one crash, since the ack level `held` tolerates no more.
+  // Generate only one such crash, since a message acknowledged at level `held` is guaranteed to survive only one.
   const mortal = crashablePublishers(context)
   if (mortal.length === 0) return []
   const atMs = Math.floor(random.between(context.fromMs, context.toMs))

@@ -1,6 +1,6 @@
 /**
- * The connection of a server to its parent breaks, and both live on: what was under way is lost, acknowledgements and reports too, and the
- * server looks for a parent again.
+ * Resets a server's connection to its parent while both keep running. Everything in flight is lost, including
+ * acknowledgements and progress reports, and the server must find a parent again.
  */
 import type { FaultScene } from './fault-scene.js'
 import type { Target } from './target.js'

@@ -15,7 +15,7 @@ export interface Partition {
  * retried only a second later, so a poll that began during the partition may still miss the root.
  */
 const partitionAftermathMs = simulatedTiming.attachTimeoutMs
-/** Slowest frame of a simulated link at its normal pace: latency 20 ms, and jitter. */
+/** An upper bound on a frame's delay on a link that no fault has slowed: a latency of 20 ms, plus jitter. */
 const slowestFrameMs = 80
 /** Partitions this close together count as one, since servers cannot reattach in between. */
 const healingMs = 500

@@ -1,4 +1,7 @@
-/** A dead server is started again: a new incarnation under the old name, with its contacts, and its disk if it has one. */
+/**
+ * Restarts a dead server under its old name. It keeps the addresses of the servers that it knew, and its disk if it has
+ * one.
+ */
 import type { Random } from '@jwp/protocol'
 import type { FaultContext, FaultScene } from './fault-scene.js'
 

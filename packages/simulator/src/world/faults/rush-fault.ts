@@ -1,4 +1,4 @@
-/** A client publishes a burst of batches, which travel as long runs of entries. */
+/** A client publishes a burst of messages, many per write, so that servers replicate them in large batches. */
 import type { FaultScene } from './fault-scene.js'
 
 export interface RushFault {

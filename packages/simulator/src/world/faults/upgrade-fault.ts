@@ -9,13 +9,15 @@ import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 export type UpgradeFault =
   /** Installs software that supports feature levels up to `speaks` on this server. */
   | { readonly kind: 'install'; readonly atMs: number; readonly server: string; readonly speaks: number }
-  /** An operator asks one of the living servers to raise the level. */
+  /** An operator asks one of the live servers to raise the cluster's feature level. */
   | { readonly kind: 'raise-level'; readonly atMs: number; readonly order: number }
-  /** A server with old software is told to join one of the living ones, if all of these are at a newer level. */
+  /**
+   * A server with old software tries to join the cluster, provided that all live servers are at a newer feature level.
+   */
   | { readonly kind: 'old-newcomer'; readonly atMs: number; readonly order: number }
 
 export const oldLevel = 1
-/** Between the end of the old software and the start of the new one, in milliseconds. */
+/** A server's downtime during an upgrade, in milliseconds. */
 const installMs = 50
 
 /** @param old servers that begin with old software */
@@ -66,7 +68,8 @@ function install(scene: FaultScene, host: string, speaks: number): void {
 
 function restart(scene: FaultScene, running: ServerProcess): void {
   if (!running.isAlive) return
-  // The last server waits until another is up: with all copies gone, nothing is left to check.
+  // Delay the restart of the only running server until another is up. Otherwise the whole log could be lost, leaving
+  // nothing to check.
   if (!isAnyLeft(scene, running)) return void scene.queue.after(installMs, () => restart(scene, running))
   scene.observe({
     serverEnded: (ended) => {

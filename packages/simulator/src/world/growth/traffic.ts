@@ -4,7 +4,7 @@ import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 
 export interface TrafficCounts {
-  /** The log on its way down: entries and commit indexes. */
+  /** Replication messages from parents to children, with log entries and commit indexes. */
   log: number
   /** Ordering traffic: forwarding to the root, the clock round trip, and the in-sync children's acknowledgements. */
   order: number

@@ -20,7 +20,7 @@ export interface Carrier {
   readonly frameSent?: ((from: HostName, to: HostName, frame: unknown, arrivesMs: number) => void) | undefined
 }
 
-/** One side's view: what arrives from the other. */
+/** The callbacks through which one side of a connection receives the other's data and close. */
 export interface ConnectionEnd {
   arrived(frame: unknown): void
   /** Part of a frame has arrived. */
@@ -183,7 +183,10 @@ export class Connection {
     this.#down = new Pipe(network, acceptorHost, diallerHost, (item) => this.#deliver('dialler', item))
   }
 
-  /** The acceptor's kernel has answered: the dialler learns it before anything that the acceptor sends. */
+  /**
+   * Completes the TCP handshake. `opened` is called at the connecting side before any data from the accepting side
+   * arrives.
+   */
   answerDial(opened: () => void): void {
     this.#down.send({ opened })
   }

@@ -11,7 +11,7 @@ import { frameBytes } from './frame-bytes.js'
 /** What listens at an address. */
 export interface Listener {
   readonly host: HostName
-  /** A stopped (paused) process still has a kernel that accepts for it. */
+  /** Whether connections are accepted. That includes a paused process, whose kernel still accepts them. */
   readonly isAlive: boolean
   accept(connection: Connection, kind: ConnectionKind): ConnectionEnd
 }

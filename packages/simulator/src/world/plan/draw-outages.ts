@@ -13,7 +13,10 @@ const root: Target = { part: 'root' }
 const named = (names: readonly string[]): Target[] => names.map((name) => ({ part: 'named', name }))
 /** The time of the first fault, by which the cluster has formed. */
 const firstFaultMs = 4_000
-/** An outage duration longer than every recovery limit of the liveness checker. */
+/**
+ * The duration of a long outage. It exceeds every time limit for recovery, so servers must resume service while the
+ * fault lasts.
+ */
 const longMs = 16_500
 
 export function drawOutages(seed: number, isStrict: boolean): WorldPlan {
@@ -67,7 +70,8 @@ export function drawOutages(seed: number, isStrict: boolean): WorldPlan {
     maxChildren: random.pick([2, 3, 8, 8]),
     timing: defaultTiming,
     codec: random.chance(0.1),
-    // Some runs go on without a fault, so that the in-sync set has to grow back.
+    // Some strict-mode simulations continue long after the last fault, to check that the set of in-sync servers regains
+    // its size.
     harmMs: endMs + (isStrict && random.chance(0.3) ? longMs : 100),
     healWithinMs: 30_000,
   }

@@ -189,7 +189,8 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
     ...(disks === 'none' ? {} : { diskPaceMs: random.pick(diskPacesMs) }),
     codec: random.chance(0.1),
     harmMs: forgets ? harmMs + 2 * sessionLifetimeMs : harmMs,
-    // A client reads one window per round trip, which for the smallest is below 10 messages/s on a far link.
+    // Allow more time for recovery on high-latency links. A client with a flow-control window of 4 reads only that many
+    // messages per round trip, which can be fewer than 10 per second.
     healWithinMs: isFar ? (named.some(({ window }) => window === 4) ? 600_000 : 120_000) : 30_000,
   }
   if (isAboutHistory) return withHistory(plan, context)
@@ -345,8 +346,8 @@ function drawServers(
       i === 0
         ? 0
         : Math.floor(random.chance(lateShare) ? random.between(1_500, 5_500) : random.between(50, 900))
-    // The server to join has mostly started by then: a long row of servers that wait for each other would found
-    // separate trees.
+    // Usually pick a parent that starts before this server. In a long chain of servers that each wait for their parent,
+    // some would give up and found separate trees.
     const there = servers.filter((server) => server.startAtMs <= startAtMs || random.chance(0.05))
     const above =
       shape === 'star' ? there[0] : shape === 'chain' ? there.at(-1) : there[random.below(there.length)]

@@ -41,7 +41,8 @@ export function withLevel4Rules(seed: number, rooms: RoomsPlan): RoomsPlan {
   const changes = rooms.changes.map((change) => ({
     ...change,
     who: random.chance(0.2) ? 'users' : change.who,
-    // Denying `+/0` or `+/1` would end the subscriptions to those filters.
+    // Put placeholders only in the rules for `room/2`. A placeholder matches any level here, so such a deny rule for
+    // the other topics would end the subscriptions to `+/0` and `+/1`.
     filter: change.filter.replace('room/2', random.pick(['room/2', '{user}/2', '{client}/2'])),
   }))
   return { ...rooms, changes }

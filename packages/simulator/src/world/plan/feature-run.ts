@@ -1,4 +1,4 @@
-/** What the runs about MQTT and about consumer groups share. */
+/** Helpers shared by the simulation plans that test one feature, such as MQTT or consumer groups. */
 import type { Fault } from '../faults/fault.js'
 import type { ServerPlan } from './world-plan.js'
 

@@ -1,4 +1,4 @@
-/** Turns a run into one about long absences: clients and a server return after their sessions have expired. */
+/** Adapts a simulation plan to test long absences: clients and a server return after their sessions have expired. */
 import { Random } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
 import { joinedEarly } from './feature-run.js'

@@ -1,4 +1,7 @@
-/** Turns a run into one about consumer groups: publishers of jobs, workers that come and go, and often a short log. */
+/**
+ * Adapts a simulation plan to test consumer groups. It adds publishers of jobs and workers that come and go, and often
+ * shortens the log's retention.
+ */
 import { Random } from '@jwp/protocol'
 import { drawDrains } from '../faults/drain-fault.js'
 import type { Fault } from '../faults/fault.js'

@@ -1,4 +1,6 @@
-/** Turns a run into one about MQTT: clients with persistent sessions and wills, which reconnect and die. */
+/**
+ * Adapts a simulation plan to test MQTT. It adds clients with persistent sessions and wills, which reconnect and crash.
+ */
 import { Random } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
 import { drawMqttFaults } from '../faults/mqtt-fault.js'
@@ -18,7 +20,8 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
   const mqttClients = Array.from({ length: 2 + random.below(3) }, (_, k) => drawClient(random, k, names))
   const isCutOff = random.chance(0.15)
   const harmMs = isCutOff ? maxHarmMs : Math.min(plan.harmMs, maxHarmMs)
-  // Most guarantees need total order.
+  // Usually keep partitions brief. A long one suspends total order, without which most MQTT guarantees cannot be
+  // checked.
   const drawn = random.chance(0.7)
     ? withBriefPartitions(plan.faults, new Set(names), longestPartitionMs)
     : plan.faults
@@ -115,7 +118,9 @@ export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   }
 }
 
-/** One server is alone for long enough to become a root and declare all others gone. */
+/**
+ * Generates a partition that isolates one server for long enough that it becomes a root and declares all others dead.
+ */
 function drawCutOff(random: Random, names: readonly string[]): Fault {
   const forMs = random.pick([2_000, 3_000, 6_000, 9_000])
   return { kind: 'partition', atMs: 2_500, forMs, side: [random.pick(names)], direction: 'both' }

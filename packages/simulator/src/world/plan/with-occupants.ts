@@ -1,4 +1,7 @@
-/** Turns a run into one about room presence: members that update, drop their connections, close and die. */
+/**
+ * Adapts a simulation plan to test room presence. It adds clients that join rooms, update their state, lose their
+ * connections, close and crash.
+ */
 import { Random } from '@jwp/protocol'
 import { drawDrains } from '../faults/drain-fault.js'
 import type { Fault } from '../faults/fault.js'

@@ -1,4 +1,4 @@
-/** Gives a run about MQTT small quotas, and a user that tries to fill them. */
+/** Adapts an MQTT simulation plan to test quotas. It makes them small, and adds a user that tries to fill them. */
 import { Random } from '@jwp/protocol'
 import { drawGreed } from '../faults/greed-fault.js'
 import type { WorldPlan } from './world-plan.js'
@@ -15,7 +15,8 @@ export function withQuotas(plan: WorldPlan): WorldPlan {
   const mqttQueueBytes = random.pick([0, 5_000, 50_000])
   return {
     ...plan,
-    // A client past its quota works off its backlog with only eight messages in flight.
+    // Allow more time for recovery with a small queue quota. A client that exceeds it catches up slowly, with only
+    // eight messages in flight.
     healWithinMs: (mqttQueueBytes <= 5_000 ? 2 : 1) * plan.healWithinMs,
     faults: [...plan.faults, ...greed].sort((a, b) => a.atMs - b.atMs),
     limits: {

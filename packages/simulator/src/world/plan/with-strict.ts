@@ -1,4 +1,4 @@
-/** Turns any run into one of a strict cluster. */
+/** Adapts any simulation plan so that the cluster runs in strict mode. */
 import { Random } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
 import type { WorldPlan } from './world-plan.js'

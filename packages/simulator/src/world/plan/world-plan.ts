@@ -1,4 +1,7 @@
-/** A whole run as plain data: it can be printed, replayed, and made smaller. */
+/**
+ * Describes a simulation's servers, clients and faults as plain data, so that it can be printed, replayed and
+ * minimised.
+ */
 import type { AckLevel, Verdict } from '@jwp/protocol'
 import type { Limits, Timing } from '@jwp/server/core'
 import type { Fault } from '../faults/fault.js'
@@ -164,8 +167,8 @@ export interface WorldPlan {
   /** `--min-in-sync`. If set, all servers run in strict mode and need disks. */
   readonly minInSync?: number
   /**
-   * During the fault phase, the clock delays some requests for the cluster record and loses some answers. Default
-   * false.
+   * During the fault phase, the clock server delays some reads and writes of a strict cluster's term and membership,
+   * and loses some answers. Default false.
    */
   readonly hasErraticClock?: boolean
   /** The number of clients that increment one counter by compare-and-set. Default 0. */

@@ -94,7 +94,10 @@ export class DrawnWorld implements WatchedWorld {
     this.#introducesAtMs = isWhole ? Infinity : this.atMs + foundingMs
   }
 
-  /** There are more guarantees than indicators, so each violation is shown by name under the closest one. */
+  /**
+   * The states of the playground's four status lights. There are more guarantees than lights, so each violation is
+   * named under the light that fits it best.
+   */
   #lamps(): Lamps {
     const lamps = { lost: kept, twice: kept, order: kept, root: kept }
     for (const { promise, atMs, what } of this.#judge.violations.slice(0, 3)) {

@@ -29,7 +29,7 @@ export class Performer {
   readonly #active = new Map<string, ActiveFault>()
   /** The servers that are cut off from all others, if there are any. */
   apart: readonly string[] = []
-  /** Clients that do not read. */
+  /** The clients that have been made to stop reading from their sockets. */
   readonly ignoring = new Set<string>()
 
   /** @param faults receives the injected faults, on which the guarantees depend */

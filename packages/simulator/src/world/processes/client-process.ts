@@ -6,7 +6,7 @@ import type { LineSocket } from './line-socket.js'
 
 export interface ClientProcessOptions {
   readonly name: string
-  /** `host:port` of servers to try, in this order, at first and when nothing better is known. */
+  /** The `host:port` addresses to try, in order: at the start, and whenever the client knows no better ones. */
   readonly servers: readonly string[]
   readonly ackLevel: AckLevel
   /** The mean interval between the client's messages, or undefined if it does not publish. */
@@ -29,7 +29,10 @@ export interface ClientProcessOptions {
         readonly retains?: boolean
       }
     | undefined
-  /** Library clients: the receive window in messages, used instead of pausing the socket. */
+  /**
+   * For clients that use `@jwp/client`: how many messages the server may send before it needs more flow-control credit.
+   * If undefined, a slow client pauses its socket instead.
+   */
   readonly window?: number | undefined
   /** A probe client measures one server's liveness, so it follows no redirect. */
   readonly isProbe?: boolean | undefined

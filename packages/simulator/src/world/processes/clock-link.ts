@@ -1,4 +1,7 @@
-/** A root's connection to the clock, as its shell keeps it: dialled when needed, kept while it lasts and carries answers. */
+/**
+ * A simulated root's connection to the clock server. As in a real server, it is opened on demand, and reused until it
+ * breaks or stops answering.
+ */
 import type { ClockAddress, ClockMessage } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import type { RecordRequest, RecordResult } from '@jwp/protocol/internal'
@@ -14,7 +17,10 @@ export class ClockLink {
   #connection: Connection | undefined
   #endpoint = ''
   #cancelDialling: (() => void) | undefined
-  /** The connection was already open for the last request, so the reply had the full timeout to arrive. */
+  /**
+   * Whether the connection was already open when the last request was made. Only then does a timeout justify
+   * reconnecting, since none of the time was spent on connecting.
+   */
   #hasCarried = false
   /** Requests made before the connection was open. */
   #waiting: ClockRequest[] = []

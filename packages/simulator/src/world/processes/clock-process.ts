@@ -1,5 +1,6 @@
 /**
- * The simulated clock server, around its real core. Its timestamp ceiling survives a crash, like the real shell's file.
+ * A simulated clock server that runs the real state machine. Its upper bound on issued timestamps survives a crash, as
+ * it does in a real clock's file.
  */
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { ticksPerMs, type ClockMessage, type Timestamp } from '@jwp/protocol'
@@ -14,7 +15,7 @@ import type { WorldParts } from '../world-parts.js'
  */
 export type Lie = 'twice' | 'past' | 'now-and-then'
 
-/** A write that survives a crash of the machine takes a moment, and a crash may come before it is done. */
+/** The minimum and maximum duration of a durable write, during which the clock may crash. */
 const diskMs = [1, 15] as const
 const minute = 60_000 * ticksPerMs
 
@@ -33,9 +34,9 @@ export class ClockProcess implements Listener {
   #lie: Lie | undefined
   #grants = 0
   #before: Timestamp = 0
-  /** The timestamp ceiling on the disk. */
+  /** The upper bound on issued timestamps, as stored on the simulated disk. */
   #ceiling: Timestamp = 0
-  /** A strict cluster's record, as stored on the disk. */
+  /** A strict cluster's term, root and in-sync servers, as stored on the simulated disk. */
   record: ClusterRecord | undefined
   /**
    * Whether the clock delays some requests for the strict-mode cluster record beyond their timeout, and loses some
@@ -56,7 +57,10 @@ export class ClockProcess implements Listener {
     return this.isAlive && this.#unread === undefined
   }
 
-  /** Whether the clock has refused this host, whose log may be days ahead. The host then uses hybrid time. */
+  /**
+   * Whether the clock refused this host's last request, as it does if the host's timestamps are days ahead. The host
+   * then generates timestamps itself.
+   */
   refuses(host: string): boolean {
     return this.#refused.has(host)
   }
@@ -78,7 +82,7 @@ export class ClockProcess implements Listener {
     this.#parts.observers.clockCrashed()
   }
 
-  /** SIGSTOP: its kernel accepts and receives, the process does not answer. */
+  /** Pauses the clock (SIGSTOP). Its kernel still accepts connections and data, but nothing is answered. */
   pause(): void {
     if (this.isAlive) this.#unread ??= []
   }
@@ -162,7 +166,8 @@ export class ClockProcess implements Listener {
   }
 
   /**
-   * The grant as it is sent. The checkers judge what an honest clock grants; the servers must detect a wrong answer.
+   * Returns the timestamp grant to send, falsified if a `clock-lie` fault is active. Only correct grants are reported
+   * to the checkers, since detecting wrong ones is the servers' job.
    */
   #grantToSend(grant: Extract<ClockMessage, { type: 'GRANT' }>): ClockMessage {
     const { start, count } = grant

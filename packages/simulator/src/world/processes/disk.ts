@@ -1,7 +1,7 @@
 /**
- * A server's disk: it outlives the process. Changes are written one after the other, each all or nothing, and each
- * takes a moment. A crash loses what was not written; some of what was under way may be on the disk without having
- * been reported. The change that the crash interrupts is gone as a whole, as in LMDB.
+ * A simulated disk, which outlives its server's process. Changes are written in order, each atomically and with a
+ * delay. At a crash, some of the pending changes may reach the disk without their completion being reported. The rest
+ * are lost, and none is written in part, as in LMDB.
  */
 import type { LogEntry, LogIndex, Random } from '@jwp/protocol'
 import { entriesIn, logRuns, newestLevel, RunTable } from '@jwp/protocol'

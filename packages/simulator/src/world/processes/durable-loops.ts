@@ -21,7 +21,7 @@ interface Loop {
 export class DurableLoops {
   /** Every message that a loop has handled, as `filter publisher:n`. */
   readonly handled = new Set<string>()
-  /** Messages that a loop got twice in this run. */
+  /** Messages that one filter's receive loop got twice within this client process. */
   readonly repeated: string[] = []
   readonly #parts: WorldParts
   readonly #handle: (input: ClientInput) => void
@@ -43,7 +43,7 @@ export class DurableLoops {
     return loop && `has ${loop.filter} ${loop.state}, with ${loop.pending} messages to handle`
   }
 
-  /** Creates the loops at the first login. Later calls do nothing. */
+  /** Creates one receive loop per filter at the first login. Later calls do nothing. */
   start(filters: Iterable<string>): void {
     if (this.#count > 0) return
     const { queue, random } = this.#parts

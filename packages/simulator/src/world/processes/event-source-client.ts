@@ -24,7 +24,10 @@ export interface EventSourceOptions {
 
 const retryMs = 100
 const catchUpTimeoutMs = 2_000
-/** Longer than the server's ping interval, as the heartbeats of a stream are. */
+/**
+ * The client reconnects after this long without data. It exceeds the server's ping interval, as does the interval
+ * between a real event stream's heartbeats.
+ */
 const silenceLimitMs = 12_000
 
 export class EventSourceClient {

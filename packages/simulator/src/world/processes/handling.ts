@@ -1,6 +1,6 @@
 /**
- * How a program handles what it receives: in order, each broadcast a while after it came. What waits when it is killed
- * is not handled.
+ * Simulates an application's processing of received messages: in order, each after a random delay. Messages that are
+ * still waiting when the client is killed stay unhandled.
  */
 import type { WorldParts } from '../world-parts.js'
 import type { Delivery } from './delivery.js'

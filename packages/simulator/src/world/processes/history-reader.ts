@@ -13,7 +13,10 @@ export interface Page {
   readonly applied: number
   /** The epoch of the server's applied index. */
   readonly epoch: string | undefined
-  /** The server lacked a range that no other could supply, so it cannot know what the page misses. */
+  /**
+   * Whether the server's history lacked a range that no other server could supply. It then cannot tell which messages
+   * are missing from the page.
+   */
   readonly hasHole: boolean
   readonly atMs: number
   readonly messages: readonly CommandOf<'ACTIVITY_BROADCAST'>[]

@@ -1,8 +1,7 @@
 /**
- * A client as an independent programmer would write it from docs/reference/client-protocol.md, with the features `ack`,
- * `resume` and `servers`: it keeps its own messages until they are logged, goes to another server when its own dies or
- * falls silent, and drops what it has had before. It shares no code with `@jwp/client`, so that neither hides the
- * other's mistakes.
+ * A second client implementation, based on docs/reference/client-protocol.md, with the features `ack`, `resume` and
+ * `servers`. It keeps its messages for resending until they are logged, fails over when its server dies or goes silent,
+ * and discards duplicates. It shares no code with `@jwp/client`, so that neither hides the other's bugs.
  */
 import {
   isTemporary,

@@ -116,7 +116,9 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.crash()
   }
 
-  /** Called when the fault phase ends, so it also stops the issuing of expired tokens. */
+  /**
+   * Stops publishing when the fault phase ends. From then on, the client's token issuer also returns only valid tokens.
+   */
   override stopPublishing(): void {
     super.stopPublishing()
     this.#issuer?.heal()

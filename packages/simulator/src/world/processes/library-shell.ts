@@ -15,9 +15,9 @@ import type { LineSocket } from './line-socket.js'
 export interface LibraryProgram {
   /** Called with every effect of the core, after the shell has executed it. */
   execute(effect: ClientEffect): void
-  /** A line of the server, which the program passes on to the core. */
+  /** Called with each line from the server. The program must pass it on to the client's core. */
   read(text: string, endpoint: string): void
-  /** What goes on the wire for a command. */
+  /** Lets the program amend a command before it is sent. */
   complete?(command: ClientCommand): ClientCommand
   connected?(): void
   disconnected?(): void

@@ -147,7 +147,8 @@ export class MemberClient {
     this.#hasGivenUp = !this.#isPublishing && code === 'banned'
     if (this.#hasGivenUp) return this.#awaitEndOfBan()
     queue.after(random.between(200, 900), () => {
-      // A ban outlasts the account, and refuses the registration.
+      // The account is gone, so register again. But a ban on the username outlasts the account, and would make the
+      // registration fail.
       if (code === 'not-registered' || code === 'account-deleted')
         return this.options.isBanned()
           ? this.#stopped({ kind: 'login-failed', info, code: 'banned' })

@@ -30,7 +30,7 @@ export class Occupant {
    */
   readonly wanted = new Map<string, OccupantState>()
   readonly seen = new Map<string, Map<string, OccupantState>>()
-  /** When the client ended each of its room memberships, by `stay`. */
+  /** When the client left a room, keyed by the number that identifies that membership (`OccupantState.stay`). */
   readonly endedMs = new Map<number, number>()
   readonly leavesSeen: { readonly atMs: number; readonly room: string; readonly state: OccupantState }[] = []
   readonly absences: Absence[] = []

@@ -1,5 +1,6 @@
 /**
- * Starts servers when a server asks for one. A start takes a while, and fails now and then, with a reason or silently.
+ * Simulates autoscaling: starts a new server when a running one requests it. That takes a while, and sometimes fails,
+ * with or without an error.
  */
 import type { GrowthPlan, ServerPlan } from '../plan/world-plan.js'
 import type { WorldParts } from '../world-parts.js'
@@ -10,7 +11,7 @@ export class Provisioner {
   readonly #plan: GrowthPlan
   readonly #start: (plan: ServerPlan) => ServerProcess
   #started = 0
-  /** Starts that have begun and were not given up. */
+  /** The requests to start a server that have not been cancelled. */
   readonly #wanted = new Set<string>()
   readonly #byRequest = new Map<string, ServerProcess>()
 
@@ -44,7 +45,7 @@ export class Provisioner {
         if (!isSilent) server.receive({ type: 'start-failed', attempt, info: 'the cloud is full' })
         return
       }
-      // A start that was begun continues if the server that has begun it dies.
+      // Only an explicit cancellation stops the new server from starting. The death of the requesting server does not.
       if (!this.#wanted.has(request)) return
       const name = `g${++this.#started}`
       const grown = { name, remote: server.host, startAtMs: 0, skewMs: 0, isGrown: true }

@@ -1,6 +1,6 @@
 /**
- * Gets a name registered, at one server after the other, as `register` of the real library does: on a connection of its own,
- * which is over when the answer has come.
+ * Registers a username, trying each server in turn. Like `register` in the real library, it uses a separate connection,
+ * which closes after the response.
  */
 import type { ServerCommand } from '@jwp/protocol'
 import type { WorldParts } from '../world-parts.js'

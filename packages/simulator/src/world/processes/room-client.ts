@@ -108,7 +108,7 @@ export class RoomClient {
     if (options.asksForPast) this.#changeLater()
   }
 
-  /** No server had applied more than this when the client's stream passed `index`. */
+  /** An upper bound on every server's applied index at the time when the client had received the log up to `index`. */
   orderedWhenPassing(index: LogIndex): LogIndex {
     return this.#progress.find(([position]) => position >= index)?.[1] ?? Infinity
   }

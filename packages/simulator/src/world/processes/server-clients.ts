@@ -16,7 +16,9 @@ import { packetsOf } from './mqtt/wire.js'
 
 interface ClientOwner {
   readonly id: ServerId
-  /** Lines that arrive together are one turn. */
+  /**
+   * Whether a client's commands that arrive together are handled in one event-loop turn, rather than in one turn each.
+   */
   readonly wholeChunks: boolean
   receive(input: ServerInput): void
   /** Handles all inputs that `read` produces in one turn. */

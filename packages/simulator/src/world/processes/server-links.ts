@@ -1,4 +1,7 @@
-/** The links of one simulated server to other servers. What a turn sends on a link leaves as one frame. */
+/**
+ * The links of one simulated server to other servers. All messages sent on a link in one event-loop turn travel as one
+ * frame.
+ */
 import { asLinkId, type Address, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { ServerEffect, ServerInput } from '@jwp/server/core'
 import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
@@ -104,7 +107,8 @@ export class ServerLinks {
       },
       arrived: (frame) => this.#frameArrived(link, frame as ServerMessage[]),
       closed: (info) => {
-        // While the process is paused, its core does not know of this yet. What it sends meanwhile is lost.
+        // Remove the link at once, even if the process is paused. Its core learns of the close later, and anything that
+        // it sends on the link until then is lost.
         const isOurs = this.#links.delete(link)
         if (isOurs) this.#owner.receive([{ type: 'link-closed', link, info }])
       },

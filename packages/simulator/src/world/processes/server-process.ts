@@ -235,7 +235,10 @@ export class ServerProcess implements Listener {
     if (this.state === 'running') this.state = 'paused'
   }
 
-  /** SIGCONT: timers first, as an event loop does, then what the sockets hold. */
+  /**
+   * Resumes a paused process (SIGCONT). As in a real event loop, overdue timers run before the input that has arrived
+   * meanwhile.
+   */
   resume(): void {
     if (this.state !== 'paused') return
     this.#endSleep()

@@ -1,8 +1,8 @@
 /**
- * Registers a name now and then, and tries to log in at one server after the other: with the right secret, with a
- * wrong one, or under a name that does not exist; also at servers that lag, have just joined or are cut off. After a
- * registration it hurries, to reach other servers before the registration does. It publishes nothing and leaves at
- * once: only the answers to its logins are judged.
+ * A client that only tests logins. It tries each server in turn, including those that lag, have just joined or are
+ * partitioned, with the right password, a wrong one or an unknown username. Occasionally it registers a new name, and
+ * then logs in elsewhere before the registration can have been replicated. It publishes nothing, and disconnects after
+ * each response.
  */
 import type { ServerCommand } from '@jwp/protocol'
 import { ClientProcess, type ClientWatch } from './client-process.js'

@@ -43,7 +43,8 @@ try {
       if (count % 4_096 === 0) await setImmediate().then(() => index.root.resetReadTxn())
     }
   }
-  // The snapshot keeps the server from reusing free pages, which is acceptable because this step is short.
+  // Hold a read transaction, so that the running server cannot reuse pages while they are checked. That is acceptable
+  // because the check is short.
   const snapshot = index.snapshot()
   checkPages(new LmdbPages(path))
   snapshot.release()

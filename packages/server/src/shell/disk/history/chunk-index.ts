@@ -1,4 +1,7 @@
-/** What the rows of the history index mean: chunks by topic, by epoch and by position in a segment. */
+/**
+ * Reads and updates the history index, which finds stored chunks of messages by topic, by epoch and by position in a
+ * segment file.
+ */
 import type { Epoch } from '@jwp/protocol'
 import type { Chunk, TopicRecord } from '@jwp/server/core'
 import { pack, unpack } from 'msgpackr'
@@ -15,7 +18,10 @@ export interface SegmentSize {
   readonly erasedBytes: number
 }
 
-/** Chunks that were appended together: the unit of compaction and scrubbing. */
+/**
+ * A range of a segment file with chunks of messages that were appended together. Compaction and checksum verification
+ * work on whole extents.
+ */
 export interface Extent extends Location {
   /** The extent's chunks that have not been removed or moved, in file order. */
   readonly live: readonly StoredChunk[]
@@ -110,7 +116,7 @@ export class ChunkIndex {
     return id === undefined ? undefined : this.#at(rows.topicKey(topic, lastTimestamp, id))
   }
 
-  /** The first extent at or after a location. */
+  /** The first group of chunks appended together (an extent) that starts at or after this file position. */
   extentFrom(from: Location): Extent | undefined {
     const [first] = this.#tables.rows('extents', { start: rows.idKey(from.segment, from.offset) })
     return first && this.#extentIn(first)
@@ -157,7 +163,7 @@ export class ChunkIndex {
     ]
   }
 
-  /** Deletes the segment's extents from this location on. */
+  /** Yields the index changes that forget the segment file's ranges (extents) from this offset on. */
   *extentRemovals({ segment, offset }: Location): Generator<RowChange> {
     for (const [key] of this.#tables.rows('extents', {
       start: rows.idKey(segment, offset),

@@ -1,4 +1,7 @@
-/** Changes segments and index together: append, fsync, one transaction, then delete the segments left empty. */
+/**
+ * Writes chunks of message history, keeping the segment files and their index consistent. It appends and fsyncs the
+ * data, updates the index in one transaction, and then deletes any files left empty.
+ */
 import { setImmediate } from 'node:timers/promises'
 import type { Epoch, LogIndex } from '@jwp/protocol'
 import type { Chunk } from '@jwp/server/core'
@@ -10,7 +13,10 @@ import type { RowChange } from './index-tables.js'
 import type { Location, StoredChunk } from './rows.js'
 import type { SegmentFiles } from './segment-files.js'
 
-/** A chunk that moves keeps its checksum, so that damage stays detectable. */
+/**
+ * A chunk of messages to store. One that is copied from another file passes its original checksum, since a recomputed
+ * one would hide corruption.
+ */
 export type Addition = readonly [Chunk, content: Uint8Array, checksum?: number]
 
 /** Limits on the chunks appended together (an extent), and so on the work between two turns of the event loop. */
@@ -25,7 +31,7 @@ export const isFullExtent = (extent: readonly StoredChunk[], end: number): boole
 const identityOf = ({ topic, lastTimestamp, batch }: Chunk): string =>
   `${lastTimestamp} ${batch.epoch}\0${topic}`
 
-/** A transaction in preparation. */
+/** The changes collected for the next transaction on the history index. */
 interface Draft {
   readonly rows: RowChange[]
   readonly sizes: Map<number, SegmentSize>
@@ -38,7 +44,7 @@ export class ChunkWriter {
   readonly #files: SegmentFiles
   readonly #segmentBytes: () => number
   readonly #dead: DeadBytes
-  /** The segment that is appended to. It need not exist yet. */
+  /** The number of the segment file to which new chunks are appended. The file may not exist yet. */
   #active = 1
   #holds = 0
   /** The bytes to truncate from each segment's file once no backup is reading the segments. */
@@ -61,7 +67,7 @@ export class ChunkWriter {
     return bytes
   }
 
-  /** Nothing more is appended to this segment. */
+  /** Closes a segment file for appending, so that new chunks go to the next one. */
   seal(segment: number): void {
     if (segment === this.#active) this.#active++
   }
@@ -82,8 +88,10 @@ export class ChunkWriter {
   }
 
   /**
-   * An addition replaces a stored chunk of the same identity. Calls must not overlap.
-   * @param newEnd truncates a sealed segment at the start of an extent. `add` must hold all live chunks beyond it.
+   * Removes and adds chunks in one transaction. An added chunk replaces a stored one with the same topic, epoch and
+   * last timestamp. Calls must not overlap.
+   * @param newEnd where to truncate a segment file that is closed for appending. It must be the start of an extent, and
+   * `add` must include all chunks beyond it that are still needed
    */
   async write(
     remove: readonly Chunk[],
@@ -165,7 +173,10 @@ export class ChunkWriter {
     }
   }
 
-  /** Where to append: not to a segment that is full, or that has lost bytes. */
+  /**
+   * The position at which to append. A new segment file is started if the current one is full, or shorter than the
+   * index says.
+   */
   async #end(): Promise<Location> {
     const { length } = this.sizes.get(this.#active) ?? emptySegment
     if (length < this.#segmentBytes() && (await this.#files.lengthOf(this.#active)) >= length)

@@ -1,4 +1,4 @@
-/** The bytes of removed chunks that their segments still hold, until they are overwritten. */
+/** Tracks the byte ranges of history files that hold removed messages, and still have to be overwritten with zeros. */
 import { setImmediate } from 'node:timers/promises'
 import type { ByteRange } from '../overwrite.js'
 import { DamagedData } from '../record.js'
@@ -11,8 +11,8 @@ const delayMs = 5_000
 interface Dead {
   readonly dueMs: number
   /**
-   * The ranges to overwrite. Undefined if an earlier run removed the chunks, so that they must be derived from the
-   * index.
+   * The byte ranges to overwrite. Undefined if the chunks were removed before the server restarted, in which case the
+   * ranges must be derived from the index.
    */
   readonly ranges: ByteRange[] | undefined
 }

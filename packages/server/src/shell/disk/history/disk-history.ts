@@ -28,7 +28,10 @@ export interface HistoryListener {
   readonly warn: (info: string) => void
 }
 
-/** A segment takes a small share of the available space, so that eviction empties most segments without compaction. */
+/**
+ * The size of a segment file, as a fraction of the available space. It is small, so that evicting old messages usually
+ * empties whole files, which then need no compaction.
+ */
 const segmentShare = 1 / 32
 const minSegmentBytes = 1_048_576
 const maxSegmentBytes = 33_554_432
@@ -224,7 +227,10 @@ export class DiskHistory implements HistoryStore {
     return result
   }
 
-  /** Runs a step between writes, again and again. It returns the next pause in milliseconds, or undefined to end. */
+  /**
+   * Repeats a background task, never concurrently with a write. `step` returns the delay until its next run in
+   * milliseconds, or undefined to stop.
+   */
   #repeat(verb: string, pauseMs: number | undefined, step: () => Promise<number | undefined>): void {
     if (this.#isClosed || pauseMs === undefined) return
     const timer = setTimeout(() => {

@@ -1,6 +1,7 @@
 /**
- * Checks the history index in a child process. A small index is checked before the server maps it. Of a large one only
- * the first rows are, and the rest while the server runs, so that the start does not depend on its size.
+ * Checks the history index for corruption in a child process. The first rows, which are all of a small index, are
+ * checked before the server opens it. The rest are checked while the server runs, so that the start-up time does not
+ * depend on the index's size.
  */
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -6,12 +6,12 @@ import { open } from 'node:fs/promises'
 import type { Location } from './rows.js'
 
 const windowBytes = 2_097_152
-/** Once this many bytes of a window have been read, its neighbours are prefetched. */
+/** Once this many bytes have been read from one `windowBytes` region of a file, the adjacent regions are prefetched. */
 const denseBytes = 131_072
 const maxRemembered = 64
 
 export class Prefetcher {
-  /** The windows that were recently read or loaded, oldest first, and the bytes read from each. */
+  /** The file regions that were recently read or prefetched, oldest first, with the bytes read from each. */
   readonly #bytesRead = new Map<number, number>()
   #scratch: Buffer | undefined
 

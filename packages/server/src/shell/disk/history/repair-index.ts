@@ -1,4 +1,7 @@
-/** Builds a new history index from a corrupt one, in a subfolder. One rename installs it, and the segments stay. */
+/**
+ * Rebuilds a corrupt history index in a subfolder, and installs it with an atomic rename. The segment files, which hold
+ * the messages, are kept.
+ */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -18,7 +18,10 @@ export class ReplaceableHistory implements HistoryStore {
   readonly #options: OpenHistoryOptions
   #open: OpenHistory
   #owner: HistoryOwner | undefined
-  /** Set from the discovery of damage until the core has the new store. */
+  /**
+   * Describes the corruption found in the history store. It stays set until the server's core has been given a
+   * replacement store.
+   */
   #damage: string | undefined
   #replacing: Promise<void> | undefined
   /** No write has succeeded since the last replacement, so replacing the store again would not help. */

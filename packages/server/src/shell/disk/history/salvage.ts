@@ -66,8 +66,8 @@ export class Salvage {
       const survey = await this.#survey(table, () => undefined)
       if (survey.isSound) sound.push({ ...survey, table, count: this.#trees.get(table)!.rows })
     }
-    // Both tables list every chunk, but even an intact one may be outdated. Prefer one whose row count matches the
-    // segments' number of live chunks, and then the newer one.
+    // `by-topic` and `by-epoch` each list every chunk, but even an intact table may be outdated. Prefer one whose row
+    // count matches the number of chunks recorded in `segments`, and then the newer one.
     const [best] = sound.sort(
       (a, b) => Number(b.count === live) - Number(a.count === live) || b.txnId - a.txnId,
     )

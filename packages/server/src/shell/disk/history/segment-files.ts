@@ -1,4 +1,6 @@
-/** The files that hold chunk contents. The index says how much of each is committed. */
+/**
+ * The segment files, which hold the history's messages. The history index records how many bytes of each are committed.
+ */
 import { closeSync, constants, openSync, readdirSync, readSync } from 'node:fs'
 import { open, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -24,7 +26,9 @@ export class SegmentFiles {
   readonly #sync: boolean
   /** Descriptors for reading, least recently used first. */
   readonly #open = new Map<number, number>()
-  /** Where the last read ended, and what follows there if it was sequential. */
+  /**
+   * The position at which the last read ended, with any bytes that were read ahead from there for a sequential reader.
+   */
   #ahead: (Location & { readonly bytes: Uint8Array }) | undefined
   readonly #prefetcher = new Prefetcher((segment) => this.pathOf(segment))
 

@@ -1,4 +1,7 @@
-/** Background work on segments, one extent per step: compaction, and scrubbing for damage. */
+/**
+ * Background maintenance of the history's segment files, in small steps: compaction, and verification of checksums
+ * (scrubbing).
+ */
 import type { Chunk } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
 import { DamagedData } from '../record.js'
@@ -41,7 +44,7 @@ export class Upkeep {
   async compact(liveShare: number): Promise<boolean> {
     const { index, writer, measureFreeBytes } = this.#needs
     let segment = this.#compacting
-    // After a failed step, the segment is chosen again.
+    // Forget the current segment for now, so that if this step fails, the next one selects a segment afresh.
     this.#compacting = undefined
     if (segment === undefined || !writer.sizes.has(segment)) segment = this.#sparsest(liveShare)
     if (segment === undefined) return false
@@ -93,7 +96,10 @@ export class Upkeep {
     return sparsest
   }
 
-  /** Reads the live chunks as they are, and reports the damaged ones. */
+  /**
+   * Reads the chunks in this file range that have not been removed. Those that fail their checksum are reported, but
+   * still returned.
+   */
   async #load(extent: Extent): Promise<Addition[]> {
     const [first] = extent.live
     if (first === undefined) return []
@@ -114,7 +120,7 @@ export class Upkeep {
 
 const after = ({ segment, offset }: Location): Location => ({ segment, offset: offset + 1 })
 
-/** The bytes from the start of the extent's first live chunk to the end of its last. */
+/** The number of bytes that must be read to load all the chunks in this file range that have not been removed. */
 function bytesIn({ live }: Extent): number {
   const last = live.at(-1)
   return last === undefined ? 0 : last.offset + last.chunk.length - live[0]!.offset

@@ -123,7 +123,7 @@ export class LiveJudge implements Observer {
     const why =
       names.length === 0 ? 'electing a new root' : `${names.join(' and ')} are roots of separate trees`
     const sinceMs = this.#notOneRootSinceMs ?? this.#world().elapsedMs
-    // A strict cluster waits for its members, however long they are dead.
+    // In strict mode only an in-sync server may become root, so the cluster has none for as long as those are dead.
     const mayWait = names.length === 0 && this.#world().plan.minInSync !== undefined
     const isLate = !mayWait && !this.#isDisturbed() && this.#world().elapsedMs - sinceMs > rootWithinMs
     return { state: isLate ? 'broken' : 'open', why }

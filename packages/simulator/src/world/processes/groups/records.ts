@@ -32,11 +32,11 @@ export interface JobRun {
   /** When the job arrived. A worker that hangs starts it later. */
   readonly atMs: number
   readonly lease: string | undefined
-  /** The worker held no other job when it began. */
+  /** Whether the worker held no other job when this execution began. */
   readonly beganAlone: boolean
-  /** An earlier run of this job, whose handler was still running in this worker. */
+  /** An earlier execution of the same job that was still running in this worker when this one began. */
   readonly overlaps: JobRun | undefined
-  /** The last membership that held this run. */
+  /** The worker's group membership through which this job was last delivered. Each rejoin starts a new membership. */
   membership: Membership
   /** Absent if the job is still running, or was lost with its membership. */
   outcome?: 'done' | 'failed' | 'returned'

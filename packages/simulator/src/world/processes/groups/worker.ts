@@ -25,7 +25,7 @@ export class Worker {
   readonly memberships: Membership[] = []
   readonly runs: JobRun[] = []
   readonly moves: Move[] = []
-  /** Lines that the protocol does not allow. */
+  /** Descriptions of the server responses that violated the protocol. */
   readonly complaints: string[] = []
   /** Always true, since every worker restarts when the faults end. */
   readonly isAlive = true
@@ -33,13 +33,19 @@ export class Worker {
   #dialler: Dialler | undefined
   #heardMs = 0
   #session: Resume | undefined
-  /** For a worker that resumes: the latest run of each job since its process or session began. */
+  /**
+   * The latest execution of each job since the worker's process or session began. A worker that resumes its session
+   * uses it to recognise redelivered jobs.
+   */
   #known = new Map<string, JobRun>()
   /** A redirect from which the worker has not resumed yet, with the jobs that were running. */
   #move: { readonly from: Membership; readonly sinceMs: number; readonly runs: readonly JobRun[] } | undefined
   /** The part of the last JOBS batch that has not arrived yet. */
   #batch: CommandOf<'JOBS'> | undefined
-  /** Runs that are being settled, by the nonce of the PING that follows their SETTLE. */
+  /**
+   * Job executions whose outcome was sent with SETTLE. Each is keyed by the nonce of a PING sent right after, whose
+   * PONG shows that the server has read the outcome.
+   */
   readonly #settling = new Map<number, JobRun>()
   #nonce = 0
   #isStopping = false
@@ -271,7 +277,8 @@ export class Worker {
     this.#after(this.#isStopping ? 0 : random.between(...this.plan.jobMs), () => {
       const holder = run.membership
       if (this.membership !== holder) {
-        // The handler of a worker that resumes goes on without a connection.
+        // The worker lost its group membership while the job ran. If it resumes its session, keep the outcome to report
+        // when the job is redelivered.
         if (this.plan.resumes === true && this.#known === known) run.outcome = outcome
         return
       }

@@ -107,7 +107,10 @@ export class GreedyClient {
   }
 }
 
-/** Whether a message no longer fits into the reserve: a sixteenth of the limit, for all users but the greedy one. */
+/**
+ * A sixteenth of the retained-message quota is reserved for users other than the one that tries to fill it. Returns
+ * whether a message of this size would exceed that reserve.
+ */
 export function isReserveUsed({ core }: ServerProcess, payloadBytes: number): boolean {
   const { used, limit, users } = core.usage(greedyUser).find(({ name }) => name === 'retained-bytes')!
   return used - users[0]!.used + payloadBytes + maxOverheadBytes > limit / 16

@@ -24,7 +24,7 @@ export class Inbound {
   /** @param deliversOn the specification allows both at QoS 2; Paho waits for PUBREL */
   constructor(private readonly deliversOn: 'publish' | 'pubrel') {}
 
-  /** @returns the answer */
+  /** Handles an incoming PUBLISH. @returns the PUBACK or PUBREC to send, if any */
   publish(id: number, message: Received): mqtt.Acknowledgement | undefined {
     this.arrived.push(message)
     this.#lastQos.set(id, message.qos)

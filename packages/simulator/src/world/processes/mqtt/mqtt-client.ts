@@ -31,7 +31,7 @@ export interface MqttConnection {
   isAccepted: boolean
   /** PINGREQs that await their PINGRESP. */
   openPings: number
-  /** Once it has ended: when the client last heard from its server. */
+  /** When the client last received anything on this connection. Set once the connection has ended. */
   lastHeardMs?: number
   /** When the client gave up waiting for CONNACK and closed its socket. */
   gaveUpMs?: number
@@ -44,7 +44,7 @@ export interface LostSession {
   readonly atMs: number
   /** The QoS 2 messages that still awaited PUBREL. */
   readonly unreleased: readonly string[]
-  /** When the next SUBACK came. */
+  /** When the client got its first SUBACK after losing the session. */
   subscribedAtMs?: number
 }
 
@@ -55,7 +55,7 @@ export class MqttClient {
   readonly connections: MqttConnection[] = []
   readonly inbound: Inbound
   readonly outbound: Outbound
-  /** Packets that do not fit the state of their id. */
+  /** Descriptions of received packets that were not the expected next step in their packet id's QoS flow. */
   readonly complaints: string[] = []
   /** When the first SUBACK came. */
   subscribedAtMs: number | undefined

@@ -38,7 +38,7 @@ export class Outbound {
     for (const [id, message] of this.inFlight) this.#transmit(id, message, true)
   }
 
-  /** @returns false if the packet does not fit the state of its id */
+  /** Handles PUBACK, PUBREC or PUBCOMP. @returns false if that packet was not expected for its packet id */
   acknowledged({ type, id }: mqtt.Acknowledgement, nowMs: number): boolean {
     const message = this.inFlight.get(id)
     if (message === undefined) return false

@@ -15,7 +15,7 @@ export const packetsOf = <Read extends Packet>(line: string, platform: Platform)
     key === 'payload' ? platform.encodeUtf8(value as string) : value,
   ) as Read[]
 
-/** The QoS 0 packets that subscribers share. */
+/** Builds the QoS 0 PUBLISH packets of an `mqtt-deliver` effect, which are the same for all its subscribers. */
 export const sharedPackets = (
   { batches }: Extract<ServerEffect, { type: 'mqtt-deliver' }>,
   platform: Platform,
