@@ -42,7 +42,8 @@ function logAfter(state: StoredState, change: StoreChange): { base: StoredBase; 
   let entries = change.restart === undefined ? entriesIn(state.runs) : []
   if (change.cutTo !== undefined) entries = entries.slice(0, Math.max(0, change.cutTo - base.index))
   const { append, drop } = change
-  // Entries that were dropped before they could be written leave a gap, which the new base covers.
+  // Entries that were compacted before they could be written leave a gap in the indexes. The updated snapshot covers
+  // them.
   const byIndex = new Map<LogIndex, LogEntry>(entries.map((entry, k) => [base.index + 1 + k, entry]))
   entriesIn(append?.runs ?? []).forEach((entry, k) => byIndex.set(append!.from + k, entry))
   if (drop !== undefined) base = baseAfter(base, drop)

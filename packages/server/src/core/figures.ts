@@ -39,7 +39,7 @@ export interface ServerFigures {
   readonly presenceRows: number
   /** MQTT messages and wills that were delivered but not retained, because the retained store was full. */
   readonly unretained: number
-  /** Topics with a retained activity, and their total size. */
+  /** The number of retained messages, and their total size. */
   readonly retainedTopics: number
   readonly retainedBytes: number
 }

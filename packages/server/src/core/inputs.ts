@@ -29,8 +29,8 @@ export type ServerInput =
   /** The deadline from `nextDeadlineMs` has passed. */
   | { readonly type: 'tick' }
   /**
-   * Sent after each burst of inputs. Flushes batches: one UP, LOG, ACK and HELD per link, and one buffer per client
-   * stream.
+   * Sent after each burst of inputs. Flushes the batched output: replication messages for each link, and deliveries for
+   * clients.
    */
   | { readonly type: 'turn-ended' }
   | ClientInput

@@ -1,4 +1,4 @@
-/** Stacks the layers of one server. */
+/** Constructs and connects the layers of one server: replication, the broker and the protocol adapters. */
 import { type Platform, type ServerStatus, Random, serverId } from '@jwp/protocol'
 import { createBroker } from './broker/create-broker.js'
 import { LimitsInForce } from './live-limits.js'

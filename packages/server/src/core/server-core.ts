@@ -133,7 +133,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return finish(this.queries.load(after))
   }
 
-  /** The current log's lineage up to a subscriber's position. */
+  /** The terms of this log, each with its last index, up to a subscriber's position. */
   lineageTo({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): Lineage {
     const { log } = this.#components
     return log.lineageUpTo(log.lastOf(epoch, index) ?? 0)
@@ -166,7 +166,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return this.#components.messageNumbers.hasPublisher(publisher)
   }
 
-  /** @internal The number that this publisher had when it last expired; 0 if none is stored. */
+  /** @internal The last sequence number that this publisher had used when it expired, or 0 if none is stored. */
   expiredNumberOf(publisher: PublisherId): number {
     return this.#components.expiredPublishers.duplicatesUpTo(publisher)
   }

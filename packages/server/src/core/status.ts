@@ -37,10 +37,13 @@ export interface Inspection {
   readonly depth: number
   /** Every id and address of other servers that this server holds. */
   readonly acquaintances: () => unknown
-  /** The servers that this one would poll, besides its path, heirs and configured parent. */
+  /**
+   * The known servers that this one would ask for a new parent, besides its ancestors, the root's successors and its
+   * configured parent.
+   */
   readonly contacts: () => readonly Address[]
   readonly lineage: Lineage
-  /** The log is dropped up to here. */
+  /** The index of the last compacted log entry. */
   readonly base: LogIndex
   readonly lastIndex: LogIndex
   readonly commit: LogIndex

@@ -1,6 +1,6 @@
 /**
- * One turn: inputs are handled one by one, then `end` runs. The turn's output leaves as one batch per receiver, in the
- * order of the steps below.
+ * One turn of the server's event loop: inputs are handled one by one, then `end` runs. The turn's output is sent as one
+ * batch per receiver, in the order of the steps below.
  */
 import { mayRetain } from '@jwp/protocol/internal'
 import type { Housekeeping } from './broker/housekeeping.js'
@@ -56,8 +56,8 @@ export class Turn {
   /** Before the first turn: replays the entries that the previous run committed. */
   begin(): void {
     const { commit, persistence, projections } = this.needs
-    // A scan reuses its buffer. Copy only the runs whose bodies projections keep: retained messages and non-activity
-    // entries.
+    // `scanLog` reuses its buffer, so copy the entries whose bodies the replicated tables keep: retained messages, and
+    // all entries that are not messages.
     for (const stored of persistence.scanLog()) {
       if (commit.applied + stored.count >= commit.index) break
       const run = stored.kind === 'activity' && !mayRetain(stored) ? stored : stored.copy()
@@ -137,15 +137,18 @@ export class Turn {
     this.#wantsAnother = this.#hasMoreTraffic() || (isFull && housekeeping.hasMore)
   }
 
-  /** @returns whether anything but activities was applied */
+  /**
+   * Sequences, replicates, commits and delivers this turn's entries.
+   * @returns whether any entry other than a published message was applied
+   */
   #carryTraffic(): boolean {
     const { sequencer, commit, uplink, intake, downlink, persistence } = this.needs
     const { fanOut, acknowledgements, backpressure, tracing } = this.needs
-    // Coalesces local publishes into runs, for sequencing at a root and for forwarding elsewhere.
+    // Batch this turn's local publishes. A root sequences them; any other server forwards them to its parent.
     uplink.takePublished()
     // A root sequences all of this turn's entries together, so that one request to the clock covers their timestamps.
     sequencer.order()
-    // Start the disk write before sending the receipts HELD and ACK, which wait for it.
+    // Start the disk write first, since the confirmations to children (HELD) and to the parent (ACK) wait for it.
     persistence.collect()
     uplink.flush()
     intake.acknowledge()
@@ -184,7 +187,7 @@ export class Turn {
     )
   }
 
-  /** @returns whether anything but activities was applied */
+  /** @returns whether any entry other than a published message was applied */
   #applyCommitted(): boolean {
     const { commit, log, projections, membership } = this.needs
     const from = commit.applied + 1

@@ -25,8 +25,8 @@ export type ServerEvent =
    */
   | { readonly event: 'history-lost'; readonly count: number; readonly publishers: number }
   /**
-   * Two programs used the same session on both sides of a partition without naming a `holder`, so `count` messages of
-   * one of them are lost.
+   * Two clients used the same session on different sides of a partition without distinct instance ids (`holder`). Their
+   * sequence numbers collided, so `count` messages of one of them are lost.
    */
   | { readonly event: 'messages-replaced'; readonly count: number }
   | { readonly event: 'copying-history'; readonly entries: number }

@@ -108,7 +108,7 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
   readonly configuredParentSilenceMs: number
   /** Interval at which a root probes for other trees, ±50%. */
   readonly probeEveryMs: number
-  /** After this timeout the root falls back to hybrid time, and keeps retrying the clock. */
+  /** If the clock server does not answer within this time, the root generates timestamps itself, and keeps retrying. */
   readonly clockTimeoutMs: number
   /** Minimum batching interval for membership reports and stable index updates; grows with the size of the tree. */
   readonly reportEveryMs: number

@@ -1,4 +1,7 @@
-/** What dropping log entries changes in the projections' tables. The journal stores these fields under their names. */
+/**
+ * The changes to write to the stored tables when the log is compacted. The field names are part of the journal's
+ * format.
+ */
 import type {
   AccessRow,
   AccountRow,

@@ -1,8 +1,9 @@
 /**
- * Classifies the turn's input, which decides how much end-of-turn work is needed (docs/internals/hot-path.md):
+ * Classifies the input of one event-loop turn, which decides how much end-of-turn work is needed
+ * (docs/internals/hot-path.md):
  *
- * - nothing: only heartbeats without new information. All turns of an idle cluster;
- * - traffic: activities have advanced, but no server, client or account has changed. Most turns under load;
+ * - nothing: only heartbeats without new information, as in an idle cluster;
+ * - traffic: messages are flowing, but no server, client or account has changed, as in most turns under load;
  * - any other change, which needs all of the work.
  */
 export class TurnChanges {

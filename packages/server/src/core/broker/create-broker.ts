@@ -62,7 +62,8 @@ const sessionListenersOf = (broker: BrokerComponents): readonly SessionListener[
   broker.presenceRights,
   broker.ownRules,
   broker.loginEnds,
-  // Delivering messages can close connections too, and any disconnect requires all of the end-of-turn work.
+  // Turns that only carry messages skip some end-of-turn work. A disconnect needs all of that work, and can happen even
+  // during delivery.
   { clientLeft: () => broker.turnChanges.note() },
 ]
 

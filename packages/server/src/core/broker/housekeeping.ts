@@ -1,6 +1,6 @@
 /**
- * End-of-turn steps for membership and placement. Skipped in traffic-only turns, unless one of them is waiting for the
- * log.
+ * End-of-turn work, such as tracking which servers are alive and balancing clients between them. A turn that only
+ * carried messages skips it, unless some of the work is waiting for the log.
  */
 import type { ClientsTopic } from './publishing/clients-topic.js'
 import type { EventsTopic } from './publishing/events-topic.js'
@@ -34,8 +34,8 @@ export class Housekeeping {
     provisioning.advance()
     capacity.advance()
     takeovers.flush()
-    // Runs after the takeovers, so that a session's former server releases its room members before it sees them
-    // published elsewhere.
+    // Log session takeovers first. A session's former server then gives up its room memberships before it sees this
+    // server publish them.
     this.needs.roomMembers.flush()
     eventsTopic.flush()
     this.needs.clientsTopic.flush()

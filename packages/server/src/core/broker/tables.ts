@@ -1,4 +1,4 @@
-/** Lists the broker's projections whose tables outlive the retained log. */
+/** Lists the broker's replicated tables that are saved in snapshots, and so survive log compaction. */
 import { MalformedMessage, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
 import type { TableChanges, Tables } from '../replication/services.js'
 import { accountsTable } from './accounts/amendments.js'

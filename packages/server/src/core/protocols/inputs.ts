@@ -13,7 +13,10 @@ export type ClientInput =
       /** The client cannot follow a redirect, so load balancing never moves it. */
       readonly isPinned?: boolean
     })
-  /** One line from `readClientLine`, including ACTIVITY_MESSAGE. An activity given only in `value` is serialised. */
+  /**
+   * One command from a client, as parsed by `readClientLine`. For a publish (ACTIVITY_MESSAGE) whose payload is given
+   * only as a parsed `value`, the core serialises it.
+   */
   | ({ readonly type: 'client-line'; readonly client: ClientId } & ClientLine)
   /** All complete packets of one read. `aliasBytes`: the heap that the client's topic aliases take after them. */
   | {
@@ -28,7 +31,7 @@ export type ClientInput =
   | { readonly type: 'mqtt-dropped'; readonly clientId: string; readonly count: number }
   /** The answer to `mqtt-sample`: payloads by topic. */
   | { readonly type: 'mqtt-sampled'; readonly sample: ReadonlyMap<string, string> }
-  /** A batch from `readActivityLines`; equivalent to one `client-line` each. */
+  /** A batch of publishes from `readActivityLines`, equivalent to one `client-line` input for each. */
   | { readonly type: 'client-activities'; readonly client: ClientId; readonly lines: ActivityLines }
 
 export type ClientInputOf<Type extends ClientInput['type']> = Extract<ClientInput, { type: Type }>

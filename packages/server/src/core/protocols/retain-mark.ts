@@ -4,6 +4,6 @@
  */
 import type { RetainMark } from '@jwp/protocol'
 
-/** The text that replaces the start of a stored line, up to `firstMemberAt`. */
+/** The opening of a message's JSON with the `retain` field. It replaces the stored text up to `firstMemberAt`. */
 export const openingWith = (retain: RetainMark): string =>
   `{"command":"ACTIVITY_BROADCAST","retain":"${retain}",`

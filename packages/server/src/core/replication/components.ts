@@ -93,7 +93,7 @@ export type Later = () => {
 type State = ReturnType<typeof createState>['state']
 type PeerTracking = ReturnType<typeof createPeerTracking>
 type Durability = ReturnType<typeof createDurability>
-/** The dependencies that all steps after `createStrictMode` share. */
+/** The dependencies shared by all the `create…` functions that run after `createStrictMode`. */
 type CommonParts = State & Durability & { readonly strict: StrictMode | undefined }
 type Sequencing = ReturnType<typeof createSequencing>
 type LogTransfer = ReturnType<typeof createLogTransfer>
@@ -241,7 +241,10 @@ export function createStrictMode(
   })
 }
 
-/** Decides what the log holds: sequences, expires and truncates entries, and announces the root's heirs. */
+/**
+ * Creates the components that sequence and truncate log entries, expire idle publishers, and announce the root's
+ * successors.
+ */
 export function createSequencing(parts: CommonParts, { inSync }: PeerTracking) {
   const { strict } = parts
   const topology = new Topology({ ...parts, ownHeirs: () => inSync.heirs() })
@@ -313,7 +316,9 @@ export function createLifecycle(
   return { membership, diskWatch, leaving }
 }
 
-/** Finds a parent for an orphan, and other trees for a root. */
+/**
+ * Creates the components with which a server searches for a parent, and a root searches for other trees to merge with.
+ */
 export function createDiscovery(
   parts: CommonParts,
   { position, foreign, otherClusters }: PeerTracking,

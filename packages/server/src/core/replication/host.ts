@@ -53,17 +53,20 @@ export interface ReplicationHost {
     ownEntriesLost(): void
     arrived(run: EntryRun, from: 'client' | 'server'): void
   }
-  /** The projections' tables at the base of the retained log. */
+  /** Access to the broker's replicated tables, for snapshots and log compaction. */
   readonly tables: {
     at(index: LogIndex): Tables
-    /** Adds to `unstored` the table changes caused by dropping `runs`, which cover the indexes (`after`, `upTo`]. */
+    /**
+     * Returns the table changes to write to disk when the log is compacted: those in `unstored`, plus the effects of
+     * the compacted entries `runs`, at indexes (`after`, `upTo`].
+     */
     changes(
       unstored: TableChanges | undefined,
       runs: readonly LogRun[],
       after: LogIndex,
       upTo: LogIndex,
     ): TableChanges
-    /** Validates what the wire format leaves to the projections. @throws RangeError */
+    /** Validates the table rows of a snapshot, which the wire decoder does not fully check. @throws RangeError */
     checked<Rows extends Tables>(tables: Rows): Rows
     /**
      * Called before a snapshot replaces the tables. The returned function is called afterwards, to republish what the
@@ -81,14 +84,14 @@ export interface ReplicationHost {
      */
     droppableUpTo(): LogIndex
   }
-  /** The entries up to this index must leave the log, so that it fits the heap; 0: none. */
+  /** The index up to which the log must be compacted to stay within its heap limit, or 0 if it fits. */
   readonly logMemory: { readonly excessUpTo: LogIndex }
   /** Hooks for conditional publishes, present only in strict mode. */
   readonly conditions?:
     | {
         /**
-         * Called by the root before it appends a run. Returns the entries to append in place of the run's first
-         * entries.
+         * Decides compare-and-set conditions just before the root appends a batch. Returns the entries to append in
+         * place of the batch's first entries; the root calls again for the rest.
          */
         nextOf(run: EntryRun, firstTimestamp: number): EntryRun
         /**
@@ -124,8 +127,8 @@ export interface ReplicationHost {
     /** While true, `screen` must not be called. */
     readonly isBusy: boolean
     /**
-     * Called when the cluster's log turns out to have the entries `by` under the same sequence numbers as the `queued`
-     * ones. Another server may already have checked its copies of them, and rejected some.
+     * Called when entries that still await the ACL check (`queued`) appear in the cluster's log (`by`), under the same
+     * sequence numbers. Another server may have checked its own copies of them, and rejected some.
      */
     overtaken(queued: readonly EntryRun[], by: EntryRun): void
     /**
@@ -139,7 +142,10 @@ export interface ReplicationHost {
   readonly archiver: {
     /** Whether the archiver accepts no more entries until a later turn. */
     readonly isBusy: boolean
-    /** @returns up to where the log may drop its entries now; call again for the rest */
+    /**
+     * Archives the messages up to `upTo`, possibly only some of them.
+     * @returns the index up to which the log may be compacted; call again for the rest
+     */
     archive(upTo: LogIndex, old: OldEntries): LogIndex
   }
   /** The log index up to which each session has confirmed delivery. It is stored with the log, but not replicated. */
@@ -158,7 +164,7 @@ export interface ReplicationHost {
     stampForChildren(): { readonly resumedStamp?: number }
     sawStamp(stamp: number | undefined): void
   }
-  /** The host's own traffic on links between servers. */
+  /** Handlers for the server-to-server messages that belong to the broker rather than to replication. */
   readonly messages: {
     /** Returns false if the host does not expect this message from that direction. */
     handle(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean
@@ -167,7 +173,7 @@ export interface ReplicationHost {
     status(): ServerStatus
   }
   readonly linkOwners: Readonly<Record<'offer' | 'capacity-request' | 'refuge', LinkOwner>>
-  /** The host's part in a graceful shutdown. */
+  /** The broker's steps in a graceful shutdown. */
   readonly shutdown: {
     begin(): void
     /** Continues the shutdown, and returns whether the host's part is done. */
@@ -178,7 +184,7 @@ export interface ReplicationHost {
      * replication.
      */
     readonly closingMs: number
-    /** Whether the host still has entries to publish. */
+    /** Whether the broker still has entries to publish before the server may stop. */
     readonly isPublishing: boolean
   }
   /**

@@ -155,7 +155,7 @@ export class Directory implements TableProjection {
   }
 
   truncateTo(end: LogIndex): void {
-    // The truncated entry's index will be reused.
+    // `#freed` refers to a log index, which a different entry may take after the truncation.
     this.#freed = undefined
     this.additions++
     for (const [name, user] of this.#users) if (user.index > end) this.#users.delete(name)
@@ -195,7 +195,7 @@ export class Directory implements TableProjection {
     dropped: DroppedEntries,
     { users = [], freed = [] }: Partial<TableChanges>,
   ): Partial<TableChanges> {
-    // Most dropped entries concern no account, and there may be a million accounts.
+    // Avoid scanning the accounts, of which there may be a million, if none of the compacted entries concerns one.
     if (!dropped.has('register', 'account')) return { users, freed: unlessEmpty(freed) }
     const { after, upTo } = dropped
     const freedNow = new Set(this.#freedBetween(after, upTo))
@@ -206,7 +206,10 @@ export class Directory implements TableProjection {
     }
   }
 
-  /** An account whose name is free in the snapshot is registered again, unless it was deleted. */
+  /**
+   * After a snapshot has replaced the table, registers again each local account whose user name the snapshot lacks,
+   * unless that account was deleted.
+   */
   beforeSnapshot({ registration }: Republish): () => void {
     const before = this.usersUpTo(Infinity)
     return () => {

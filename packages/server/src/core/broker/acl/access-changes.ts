@@ -29,12 +29,12 @@ export class AccessChanges {
   constructor(private readonly needs: AccessChangesNeeds) {}
 
   /**
-   * Republishes changes that a snapshot has replaced. Otherwise a denial made on our side of a partition, in entries
-   * since dropped, would be lost silently.
+   * Republishes the local ACL changes that a newly installed snapshot lacks. Otherwise a deny rule that was added on
+   * our side of a partition would be lost silently if its log entry had already been compacted.
    */
   keep(before: readonly AccessRow[]): void {
     if (!before.some((row) => this.#isMissing(row))) return
-    // Wait for the log after the snapshot, which may contain or supersede the missing changes.
+    // First apply the log entries that follow the snapshot, which may contain or supersede the changes that it lacks.
     this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (const row of before.filter((each) => this.#isMissing(each))) {
         const { who, may, filter, hasPlaceholders, knows } = row

@@ -263,7 +263,9 @@ function ownRules(own: readonly SessionRule[] | undefined, kind: AccessKind): re
   return rules[kind]
 }
 
-/** Whether the rules of a login allow this topic by themselves. */
+/**
+ * Whether the ACL rules that came with the client's login allow publishing to this topic, ignoring the cluster's rules.
+ */
 export const isAllowedByLogin = (subject: Subject, topic: string): boolean =>
   noClusterRules.allows(subject, 'publish', topic)
 

@@ -6,8 +6,8 @@
 import { verdictOf, verdicts, type AccessRow, type LogIndex } from '@jwp/protocol'
 
 /**
- * The limit per rule. Beyond it, the two oldest periods merge under the stricter verdict, so that no denial is
- * forgotten.
+ * The most earlier verdicts to keep per rule. Beyond it, the two oldest are merged into the stricter of them, so that
+ * no denial is forgotten.
  */
 const maxEarlierVerdicts = 1_024
 

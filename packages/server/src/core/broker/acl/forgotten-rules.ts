@@ -17,9 +17,12 @@ import {
   type PublisherMark,
 } from '@jwp/protocol'
 
-/** The minimum number of reset rules to keep. */
+/** The minimum number of tombstones to keep for ACL rules that were reset to the default. */
 export const keptResets = maxAccessRules
-/** The number of rules that one log entry forgets. They fit in an entry even with 64 publisher marks each. */
+/**
+ * The most rule tombstones that one log entry deletes. They fit in an entry even if each has a version vector of 64
+ * servers.
+ */
 export const forgottenPerEntry = 16
 
 /**

@@ -33,7 +33,7 @@ export interface PermissionsNeeds {
 
 interface Step {
   readonly index: LogIndex
-  /** The rule from `index` on. */
+  /** The new state of the changed ACL rule, in force from `index` on. */
   readonly row: AccessRow
   /** The keys of the rows that this step deletes. */
   readonly forgotten?: readonly string[]
@@ -60,13 +60,13 @@ export class Permissions implements TableProjection {
   #steps: Step[] = []
   /** The start of the retained log. */
   #settled: LogIndex = 0
-  /** The current rules: `#base` with all steps applied. */
+  /** The current ACL rules: those in `#base`, with all changes in `#steps` applied. */
   #table = new Map<string, AccessRow>()
   #now: AccessRules | undefined
   /** The rule sets that were in effect before each of the most recent changes. */
   #recent: AccessRules[] = []
   #counts = { rules: 0, resets: 0 }
-  /** Cache of earlier rule sets, by number of steps applied. */
+  /** A cache of earlier rule sets, keyed by how many of the changes in `#steps` they include. */
   readonly #past = new Map<number, AccessRules>()
 
   constructor(private readonly needs: PermissionsNeeds) {}
@@ -90,8 +90,8 @@ export class Permissions implements TableProjection {
   }
 
   /**
-   * A version vector of the ACL changes that were superseded by resets whose tombstones have since been deleted. It has
-   * the latest such change of each server.
+   * Resetting an ACL rule leaves a tombstone, and old tombstones are deleted. This is the merged version vector of the
+   * deleted ones: for each server, its latest change that they covered.
    */
   get forgottenUpTo(): readonly PublisherMark[] {
     return this.rowOf(forgottenKey)?.knows ?? []

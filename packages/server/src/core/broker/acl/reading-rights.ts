@@ -1,6 +1,7 @@
 /**
- * Which subscribers may get a message of a stream. The ACLs at the message's index must allow it. A stream that is behind
- * (a backlog, a resumed session, a slow subscriber) needs the current ACLs as well. Without ACLs this costs nothing.
+ * Decides which subscribers may receive a message. The ACLs that applied at the message's log index must allow it. If
+ * delivery is behind (a backlog, a resumed session, a slow subscriber), the current ACLs must allow it too. Without
+ * ACLs this costs nothing.
  */
 import { anonymous, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
 import { isSystemTopic } from '@jwp/protocol/internal'

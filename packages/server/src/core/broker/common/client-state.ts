@@ -53,14 +53,17 @@ export interface NumberedSession {
   /** The public session id. */
   readonly id: SessionId
   /**
-   * The publisher id that the sequence numbers belong to. It is specific to the session's holder if the client names
-   * one.
+   * The publisher id that the session's sequence numbers belong to. If the client sends an instance id (`holder`), each
+   * instance gets its own.
    */
   readonly publisher: PublisherId
   readonly ackLevel: AckLevel
   /** Identifies the session's holder: the client instance if the client names one, otherwise this connection. */
   readonly mark: string
-  /** The stamp that orders this resumption among the session's others, or 0 if the session started here. */
+  /**
+   * The Lamport timestamp at which the session was resumed here, or 0 if it started here. The latest resumption owns
+   * the session.
+   */
   readonly stamp: number
   /**
    * The index of the log entry that announces that the session has resumed on this server. Undefined while that entry
@@ -82,7 +85,10 @@ export interface ClientOpening {
   readonly protocol?: ClientProtocol
   /** The key for per-address limits; undefined: no such limits. */
   readonly addressGroup?: string
-  /** A shared address, subject only to per-name login limits. Default: false. */
+  /**
+   * The client's address is shared by many users, so logins are limited only per user name, not per address. Default:
+   * false.
+   */
   readonly isTrusted?: boolean
   /** The local address that the client connected to, if known. */
   readonly reachedAt?: string
@@ -104,8 +110,8 @@ export interface Capabilities {
 /** A client's features before login. An adapter turns on those that its client supports. */
 export const noFeatures = {
   /**
-   * The client answers pings, and expects `redirected` instead of `logged-in`, not after it. `logged-in` echoes the
-   * features in `names`.
+   * The client has negotiated JWP's protocol extensions. It answers pings, and if it is redirected at login, it gets no
+   * `logged-in` first. `logged-in` echoes the features in `names`.
    */
   isNegotiated: false,
   names: [] as readonly Feature[],
@@ -146,7 +152,7 @@ export interface ClientState {
   readonly remoteHost?: string | undefined
   /** The key for per-address limits, or undefined if the client is exempt. */
   readonly addressGroup: string | undefined
-  /** The address is shared: failures are counted per username. */
+  /** The address is shared by many users, so failed logins are limited only per user name. */
   readonly isTrusted?: boolean
   /** The local address that a remote client connected to; undefined: a loopback client. */
   readonly reachedAt: string | undefined

@@ -38,8 +38,8 @@ export interface ConsumeRequest {
   /** How long the member may hold a job. If absent, jobs never time out. */
   readonly leaseMs?: number | undefined
   /**
-   * Identifies the member within its session, and orders its successive memberships. Without it, the member cannot
-   * resume.
+   * Lets a group member resume after reconnecting. `number` identifies the member within its session, and `generation`
+   * orders its successive joins.
    */
   readonly consumer?: { readonly number: number; readonly generation: number } | undefined
   /**
@@ -105,7 +105,10 @@ export type Command =
       /** Topics, without wildcards. */
       readonly filters: readonly string[]
       readonly isCheck: boolean
-      /** The answer must reflect the session's messages up to this number, which the client may still be resending. */
+      /**
+       * The answer must wait until the client's own messages up to this sequence number are applied. The client may
+       * still be resending them.
+       */
       readonly afterId?: number | undefined
     }
   /** Joins a consumer group, or changes the capacity of the membership with this id. */

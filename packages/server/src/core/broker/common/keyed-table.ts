@@ -91,7 +91,10 @@ export abstract class KeyedTable<Row> implements TableProjection {
     this.#map.put(index, key, row)
   }
 
-  /** Deletes all but the `kept` newest rows, once a tenth more have gathered. */
+  /**
+   * Deletes all but the `kept` newest rows. To avoid frequent sorting, it waits until the table exceeds `kept` by a
+   * tenth.
+   */
   protected keepNewest(index: LogIndex, kept: number, indexOf: (row: Row) => LogIndex): void {
     if (this.rows.size <= kept + kept / 10) return
     const oldestFirst = [...this.rows].sort(

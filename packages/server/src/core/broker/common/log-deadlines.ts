@@ -1,7 +1,7 @@
 /**
  * Turns a log timestamp into a deadline on the monotonic clock. If the log's timestamps are ahead of every wall clock,
- * they stand still, and a recomputed deadline would keep receding. The earliest deadline computed for each row is
- * therefore kept.
+ * they barely advance, so a deadline that is recomputed from them would keep receding. The earliest result for each
+ * table row is therefore kept.
  */
 import { unixMsOfTimestamp, type Timestamp } from '@jwp/protocol'
 import type { CommonParts } from './parts.js'
@@ -11,7 +11,11 @@ export class LogDeadlines {
 
   constructor(private readonly needs: Pick<CommonParts, 'log' | 'time' | 'wallClock'>) {}
 
-  /** @param row an immutable row, with one deadline */
+  /**
+   * Returns the monotonic time at which `delayMs` has passed since `timestamp`.
+   * @param row the immutable table row that the deadline belongs to. It is the cache key, so it can have only one
+   * deadline.
+   */
   of(row: object, timestamp: Timestamp, delayMs = 0): number {
     const { time, wallClock, log } = this.needs
     const logMs = Math.max(wallClock.hybridMs, unixMsOfTimestamp(log.lastTimestamp))

@@ -9,7 +9,7 @@ export interface TopicChoice {
   readonly cursors?: ReadonlyMap<string, number>
   /** Also receive messages without a topic. */
   readonly broadcasts: boolean
-  /** Maximum lines in flight; undefined: the client relies on socket backpressure. */
+  /** The most messages in flight to the client, or undefined if it relies on socket backpressure. */
   readonly window: number | undefined
 }
 

@@ -10,7 +10,7 @@ import type { ClientOutput } from './client-outbox.js'
  */
 export type LossKind = 'pending' | 'history' | 'jobs'
 
-/** `not-found`: no reachable server has them. */
+/** Why messages were lost. `not-found` means that no reachable server has them. */
 export type LossCause =
   'backlog-bytes' | 'backlog-age' | 'history-full' | 'disk-low' | 'damage' | 'not-found' | 'purge'
 

@@ -27,8 +27,8 @@ export interface StoredMessage {
 }
 
 /**
- * The topic that a conditional message is logged under unless its condition holds: the inbox of a session that cannot
- * exist.
+ * A compare-and-set message whose condition fails is logged under this topic. No client can read it, since it is the
+ * inbox of a session that cannot exist.
  */
 export const conflictsTopic = '$session/$conflict'
 

@@ -1,6 +1,6 @@
 /**
- * The dependencies available to every folder of the broker. Each higher `parts.ts` adds the components up to its own
- * folder.
+ * The dependencies that every broker component may use. The broker's folders are layered, and the `parts.ts` files of
+ * higher layers extend this set with further components.
  */
 import type { Shared } from '../../base/shared.js'
 import type { ClientOutput } from './client-outbox.js'

@@ -9,6 +9,9 @@ export interface RetainedChange {
 
 export interface UnmergedChanges {
   readonly hasUnmerged: boolean
-  /** Removes and returns the next change that the log lacks. */
+  /**
+   * Removes and returns the next local change of a retained message that a snapshot has overwritten, so that it can be
+   * republished.
+   */
   takeUnmerged(): RetainedChange | undefined
 }

@@ -8,7 +8,10 @@ import { isSysFilter } from '@jwp/protocol/internal'
  */
 export const storedPresenceFilter = '$session/$presence'
 
-/** Filters under `$SYS` are logged with this prefix, so that older servers accept them as session inboxes. */
+/**
+ * ACL filters under `$SYS` are logged with this prefix. Older servers then accept them, taking them for filters on a
+ * session's inbox.
+ */
 const sysPrefix = '$session/'
 
 /**

@@ -42,7 +42,10 @@ export class UndoMap<Key, Row> {
     return rows
   }
 
-  /** The rows that changed between the last `settle` and `index`, as of `index`. */
+  /**
+   * The rows changed by entries up to `index`, with their values at that index. Changes that `settle` has already made
+   * final are omitted.
+   */
   changesUpTo(index: LogIndex): Map<Key, Row | undefined> {
     return new Map(this.#steps.slice(0, this.#stepsUpTo(index)).map(({ key, row }) => [key, row]))
   }

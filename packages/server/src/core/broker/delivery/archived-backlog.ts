@@ -79,7 +79,8 @@ export function clipToKept(
   const first = archived.position
   if (!features.confirmsDelivery) archived.skipTo(archived.missedUpTo)
   const start = archived.position
-  // If the start moved past several lost ranges, the stored messages between them count as missed too.
+  // Moving the backlog's start past several lost ranges also skips the stored messages between them, so count those as
+  // missed too.
   const passed = countBacklog({ ...backlog, after: first }, start, (from, to) =>
     needs.log.activitiesBetween(from, to),
   )

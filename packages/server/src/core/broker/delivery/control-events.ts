@@ -55,7 +55,10 @@ export class ControlEvents {
     writer.writeNotice(stream, { type: 'online-users', ...onlineList(presence) })
   }
 
-  /** Schedules a position notice: an entry was filtered out for some client. */
+  /**
+   * Schedules a notice of the current log position. Call when an entry is filtered out for some client, whose resume
+   * position would otherwise fall behind.
+   */
   schedulePosition(stream: Stream): void {
     if (stream.format !== 'positioned' || stream.taken === 'broadcasts') return
     stream.positionDueMs ??= this.#nextSliceMs(stream)
@@ -82,7 +85,8 @@ export class ControlEvents {
 }
 
 /**
- * The number of slices is a power of two, so that a change in that number delays no client by more than one interval.
+ * The number of groups into which a stream's clients are split, to spread their position notices over time. It is a
+ * power of two, so that a change in it delays no client by more than one interval.
  */
 function slicesOf({ clients }: Stream): number {
   let slices = 1

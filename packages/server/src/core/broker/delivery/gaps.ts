@@ -10,7 +10,10 @@ export class Gaps {
 
   constructor(private readonly needs: Pick<SessionParts, 'log' | 'outbox' | 'sessions'>) {}
 
-  /** Skips messages published while the user was offline that are not kept for it. */
+  /**
+   * Advances delivery to `to`, over a period in which the user was offline and whose messages it is not meant to
+   * receive.
+   */
   jump(stream: Stream, to: LogIndex): void {
     const from = stream.cursor + 1
     stream.skippedRanges = stream.skippedRanges.slice(1)
@@ -22,7 +25,10 @@ export class Gaps {
       this.needs.outbox.sendToClient(client, { type: 'gap', from, to, missed: 0, lineage })
   }
 
-  /** Moves the cursor over dropped entries that the history does not have for this stream. */
+  /**
+   * Advances delivery to `to`, over compacted log entries that the history cannot supply, and reports the gap to the
+   * clients.
+   */
   pass(stream: Stream, to: LogIndex, missed: number): void {
     const from = stream.cursor + 1
     stream.cursor = to

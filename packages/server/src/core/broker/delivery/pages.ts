@@ -36,7 +36,10 @@ interface Request {
   count: number
   bytes: number
   hiddenUpTo: Timestamp
-  /** The applied timestamp when the scan reached the end of the log; later messages are not on the page. */
+  /**
+   * The timestamp of the last applied entry when the scan reached the end of the log. Later messages are not on the
+   * page.
+   */
   newest?: Timestamp
   isWaiting: boolean
   /** The range of timestamps that must be copied from another server before the scan is repeated. */
@@ -217,7 +220,8 @@ function collect(request: Request, reader: Reader, budget: Budget): boolean | un
   const { limit = defaultHistoryLimit } = command
   for (let next; (next = reader.peek(budget));) {
     const room = request.bytes >= maxPageBytes ? 0 : limit - request.count
-    // A cursor cannot separate equal timestamps, which the two sides of a partition may have issued.
+    // Do not end a full page between two messages with the same timestamp, since the cursor for the next page could not
+    // point there. The two sides of a partition may issue equal timestamps.
     if (room <= 0 && timestampOf(next, isBackward) !== request.position) return true
     const slice = reader.take(Math.max(1, Math.min(room, next.run.count)))
     request.slices.push(slice)

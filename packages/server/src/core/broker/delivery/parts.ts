@@ -1,4 +1,4 @@
-/** The dependencies available to the folders above `delivery/`. */
+/** The dependencies of broker components that use message delivery, including everything that delivery builds on. */
 import type { ClientWindows } from './client-windows.js'
 import type { Streams } from './streams.js'
 import type { HistoryParts } from '../history/parts.js'

@@ -58,8 +58,8 @@ export class Replay {
       start: last > 0 ? this.#after + 1 : this.#after,
       end,
       isBackward: last > 0,
-      // Retention policies hide only messages before the client's position. Later ones are the backlog of a resumed
-      // subscription, and are delivered even beyond those limits.
+      // Apply retention limits only to messages up to the position that the client resumes from. Later messages are its
+      // undelivered backlog, which it gets even if they exceed those limits.
       policiesUpTo: request.policiesUpTo ?? (after === undefined ? Infinity : this.#after),
     })
   }
@@ -97,7 +97,7 @@ export class Replay {
     return this.reader.isDone && this.#sendRetained(budget, Math.max(position, this.needs.log.base))
   }
 
-  /** Free slots in the client's window. */
+  /** How many more messages the client's flow control allows. */
   get #lines(): number {
     return this.needs.clientWindows.creditOf(this.client) - this.#unsentLines
   }

@@ -23,7 +23,7 @@ const paces = {
   alone: { clientBytes: 262_144, restMs: 0 },
   besideLive: { clientBytes: 40_960, restMs: 1 },
 }
-/** Most replays are short, and end before their first pause. */
+/** A replay runs this many steps before it starts pausing between them, so that most replays finish without a pause. */
 const stepsWithoutPause = 24
 
 export interface BegunReplay {

@@ -16,7 +16,7 @@ export class RetainedReader {
    */
   readonly #members: RetainedRow[]
   readonly memberCount: number
-  /** The next non-member row, held back while member rows precede it. */
+  /** The next ordinary retained message, held back while room members with lower log indexes are returned. */
   #ahead: RetainedRow | undefined
 
   constructor(

@@ -12,7 +12,7 @@ import type { DeliveryParts } from './parts.js'
 export interface RetainedRead {
   readonly client: ClientState
   readonly command: CommandOf<'retained'>
-  /** The number of the barrier entry that the read waits for. */
+  /** The serial number of the no-op log entry that must be applied before the read is answered. */
   readonly barrier: number
   /** The last message of the client's session that the read must reflect. */
   readonly afterId: number
@@ -23,8 +23,8 @@ export interface RetainedRead {
 }
 
 /**
- * Applying a message does not wake a read. A session's messages rarely arrive after the read's barrier, so the read
- * polls for them, for up to 30 s.
+ * A read must see its client's earlier messages. In the rare case that they are applied after the read's no-op entry,
+ * nothing wakes the read, so it polls at this interval for up to 30 s.
  */
 const pollMs = 20
 const maxPolls = 1_500
@@ -88,8 +88,8 @@ export class RetainedReads {
   #hasOwnMessages({ client: { session }, afterId }: RetainedRead): boolean {
     const { sessions, log, queue } = this.needs
     if (session === undefined || sessions.appliedNumber(session.publisher) >= afterId) return true
-    // The log forgets an expired session's sequence numbers, so also count the message as applied if it was received
-    // and neither the outbound queue nor the log knows it.
+    // The log forgets an expired session's sequence numbers. So a message that was received, but is neither waiting to
+    // be logged nor known to the log, also counts as applied.
     const { publisher, receivedUpTo } = session
     return receivedUpTo >= afterId && !queue.has(publisher, afterId) && !log.has(publisher, afterId)
   }

@@ -1,4 +1,7 @@
-/** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
+/**
+ * Reads the next log entries for a delivery stream, a group of clients at the same log position. `EventBuffer` divides
+ * the messages among them by subscription.
+ */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { isMemberTopic, topicAt, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
 import { bloomKeysOf, type TopicBloomFilter } from '../history/storage/topic-bloom-filter.js'
@@ -28,11 +31,13 @@ export interface StreamReaderNeeds extends DeliveryParts {
 type Recipients = 'all' | readonly Readers[]
 
 /**
- * Cost in bytes of skipping a run without subscribers, so that a lagging client cannot use a whole turn for scanning.
+ * Skipping a batch of messages that has no subscribers is charged this many bytes of the delivery budget, so that a
+ * lagging client cannot use a whole turn for scanning.
  */
 const passedRunBytes = 64
 /**
- * The cost in bytes of an entry that is skipped using the topic index. `maxSkipped` limits the entries skipped at once.
+ * Each entry that is skipped using the topic index is charged this many bytes of the delivery budget. `maxSkipped`
+ * limits the entries skipped at once.
  */
 const skippedEntryBytes = 16
 const maxSkipped = 16_384
@@ -57,7 +62,8 @@ export class StreamReader implements LogProjection {
   constructor(private readonly needs: StreamReaderNeeds) {}
 
   /**
-   * Discards the backlog readers. Each ends at the old start of the log, and the log of a snapshot may start earlier.
+   * Discards the readers of archived backlogs when a snapshot replaces the log. Each would read up to the start of the
+   * old log, but the new log may start earlier.
    */
   restart(): void {
     this.#backlogs = new WeakMap()

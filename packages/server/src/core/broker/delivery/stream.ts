@@ -31,12 +31,13 @@ export interface Stream {
   /** A large stream sends its position to one slice of its clients at a time. This counts the slices served so far. */
   positionSlice: number
   /**
-   * The value of `positionSlice` when an entry was last filtered out. From there, every slice of clients needs a
-   * position notice.
+   * The value of `positionSlice` when an entry was last filtered out. Position notices continue until one full round
+   * over the clients has been sent since then.
    */
   positionPendingFrom: number
   /**
-   * Presence is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
+   * The log index at which the clients were sent the full list of online users. Later changes are sent one by one.
+   * Undefined if they get no presence notices.
    */
   presenceAfter: LogIndex | undefined
   /** Presence sent to these clients may be stale; send the list again. */
@@ -45,7 +46,7 @@ export interface Stream {
   cursor: LogIndex
   /** The cursor before the last write. That write may still be buffered if the socket is full. */
   before: LogIndex
-  /** The highest cursor before any truncation. */
+  /** The highest log index that delivery had reached before a log truncation rewound it. */
   furthest: LogIndex
   /** Ascending ranges (from, to] that are not delivered. */
   skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]

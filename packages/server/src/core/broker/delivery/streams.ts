@@ -88,8 +88,8 @@ export class Streams implements SessionListener {
   }
 
   /**
-   * Among the streams of this kind, returns the position of the one with the most clients, and the clients that lag
-   * behind it.
+   * Among the clients that receive these kinds of message, returns the log position of the largest group that shares a
+   * delivery stream, and the clients that lag behind it.
    */
   spreadOf(taken: MessageKinds): { position: LogIndex; behind: ClientId[] } {
     const streams = this.#all.filter((stream) => stream.taken === taken)
@@ -112,7 +112,10 @@ export class Streams implements SessionListener {
     return Math.max(stream?.cursor ?? 0, stream?.durableBacklog?.confirmedUpTo ?? 0)
   }
 
-  /** Makes replayed durable filters match messages from before they became durable, as filters given at login do. */
+  /**
+   * After a replay, lets these durable filters also match backlog messages from before they became durable. Filters
+   * that the client gives at login already do so.
+   */
   continueAfterReplay(client: ClientId, filters: readonly string[]): void {
     const stream = this.#byClient.get(client)
     if (stream?.durableBacklog === undefined) return
@@ -163,7 +166,10 @@ export class Streams implements SessionListener {
     return stream === undefined ? 0 : stream.blocked ? stream.before : stream.cursor
   }
 
-  /** The part of `writtenUpTo` that is old enough for a responsive client to have read it. */
+  /**
+   * The log index up to which messages were written to the socket long enough ago for a responsive client to have read
+   * them.
+   */
   settledUpTo(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return 0
@@ -234,14 +240,20 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** Gives each client behind `base` its own stream, since the history is searched per client. */
+  /**
+   * Gives each client that is behind the start of the log (`base`) a delivery stream of its own, since the archive is
+   * searched per client.
+   */
   splitOffLagging(base: LogIndex): void {
     for (const stream of this.#all)
       if (stream.cursor < base)
         for (const client of [...stream.clients].slice(1)) this.#splitOff(client, stream)
   }
 
-  /** Merges equivalent streams with the same cursor within the log. */
+  /**
+   * Merges delivery streams that have the same settings and log position. Those behind the start of the log (`base`)
+   * stay separate.
+   */
   unite(base: LogIndex): void {
     if (this.#all.length < 2) return
     const shared = new Map<string, Stream>()

@@ -251,8 +251,8 @@ export class Subscribing implements SessionListener {
       const startsAfter = Math.min(at, streams.startOfNewDurable(client.id))
       this.#answer(client, 'subscribed', {
         ...{ filters: held, durable: true },
-        // Report the start in its own field. Clients adopt `index` as their position, so raising `index` would skip the
-        // backlog of another filter that is still catching up.
+        // Report where the new subscription starts in a separate field. Clients resume from the answer's `index`, so
+        // raising that would skip the backlog of another filter that is still catching up.
         ...(startsAfter > (streams.position(client.id) ?? 0) && { startsAfter }),
         ...(cursors.length > 0 && client.features.tracksCursors && { cursors }),
         ...listed([...denied, ...tooMany]),

@@ -33,7 +33,7 @@ export interface BacklogSection {
 }
 
 /**
- * Returns the section of the backlog that starts after `after`.
+ * Returns the next range of the backlog within which the same filters apply.
  * @param after the last delivered index
  * @param chosen the client's current filters, including durable ones
  */

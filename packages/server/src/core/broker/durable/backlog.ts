@@ -19,7 +19,7 @@ export interface Backlog {
 }
 
 export interface DeliveryStart extends Backlog {
-  /** Delivery starts with a user's backlog, whose losses are reported at login. */
+  /** Delivery starts with the user's undelivered messages. Any that were lost are reported at login. */
   readonly isOfUser?: boolean
   /** Set if part of the backlog has expired. */
   readonly lost?: {

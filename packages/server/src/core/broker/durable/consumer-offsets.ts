@@ -79,6 +79,6 @@ export function opened({ windows, cursor }: PresenceRow, again: boolean, index: 
   if (again) return [...windows.slice(0, -1), [last?.[0] ?? cursor, openEnd]]
   const all = [...windows, [index, openEnd] as const]
   if (all.length <= maxWindows) return all
-  // Merge the two oldest windows: a slightly larger backlog keeps the table bounded.
+  // To bound the list, merge the two oldest online periods. The user then also gets the messages between them.
   return [[all[0]![0], all[1]![1]], ...all.slice(2)]
 }

@@ -28,7 +28,7 @@ interface Cursor {
   readonly isHeld: boolean
 }
 
-/** Entries in flight per device; reading from its client pauses at this limit. */
+/** The most cursor updates per device that may wait to be applied. At this limit, reading from its client pauses. */
 const maxPending = 64
 
 export class DurableCursors {
@@ -126,8 +126,10 @@ export class DurableCursors {
   }
 
   /**
-   * The client has handled everything up to `index`, except that the listed subscriptions are at their own positions.
-   * @returns how far the device's cursor may move: below feature level 3 it waits for the slowest subscription
+   * Records that the client has handled everything up to `index`, except on the `listed` subscriptions, which give
+   * their own positions.
+   * @returns how far the device's cursor may advance. Below feature level 3 subscriptions have no cursors of their own,
+   * so the slowest one sets the limit.
    */
   confirmed(client: ClientState, index: LogIndex, listed: readonly DurableFilter[] = []): LogIndex {
     if (deviceOf(client) === undefined) return index

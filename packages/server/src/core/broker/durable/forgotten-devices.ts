@@ -1,6 +1,6 @@
 /**
- * Projection of the devices that were forgotten with durable subscriptions, so that one that returns is told of its
- * loss. Feature level 5.
+ * The replicated table of devices that expired while they had durable subscriptions. A device that returns can then be
+ * told that it has lost messages. Feature level 5.
  */
 import {
   count,

@@ -129,7 +129,8 @@ export function durableStart({
 }
 
 /**
- * The lowest cursor among the filters that have their own instead of following the device's, or Infinity if none has.
+ * A durable filter either follows its device's cursor or has a cursor of its own. Returns the lowest of the latter, or
+ * Infinity if there is none.
  */
 export function heldStart({ durable, held }: Pick<PresenceRow, 'durable' | 'held'>): LogIndex {
   return (held && durable?.find(([filter]) => held.includes(filter))?.[1]) ?? Infinity

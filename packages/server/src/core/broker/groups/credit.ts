@@ -84,8 +84,9 @@ export class Credit {
   }
 
   /**
-   * Reserves a whole member for one job. @returns the member's key if it is idle; a busy member gets no more jobs, so
-   * that it drains
+   * Reserves a group member's whole capacity for a job that must run alone. If that member is busy, it gets no more
+   * jobs, so that it becomes idle.
+   * @returns the member's key if it is idle already
    */
   takeAlone(job: Job): string | undefined {
     const candidate =
@@ -140,7 +141,10 @@ export class Credit {
   }
 }
 
-/** Collects jobs by their destination. */
+/**
+ * Groups jobs by what the root has decided for them: the member that gets them, the way they end, or the topic for
+ * which they await a member.
+ */
 export class Shares {
   readonly #shares = new Map<string, Share & { readonly indexes: LogIndex[] }>()
 

@@ -33,7 +33,7 @@ const maxSharedDelayMs = 1_000
 const pollMs = 200
 /** A group takes no new jobs while this many wait for a retry or for a permitted member. */
 const maxWaiting = 10_000
-/** The most leases whose messages are read for a retry, per group and turn. */
+/** The most leases (batches of jobs) whose messages are read again to retry them, per group and turn. */
 const maxRetries = 256
 /** Jobs that a group may have in leases whatever its owner's quota, so that it makes progress. */
 const minLeasedJobs = 8

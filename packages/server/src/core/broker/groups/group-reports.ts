@@ -96,8 +96,8 @@ export class GroupReports {
     if (isCounted && lost === 0) return counted
     const reader = openReader({ filters: [filter], broadcasts: false, start: cursor, end: Infinity })
     const { count, isFinal } = reader.count()
-    // The local count omits jobs that this server has evicted but others still have, so also consider the running
-    // count.
+    // `count` comes from this server's history, and omits jobs that were evicted here but that other servers still
+    // have. The incrementally updated `counted` includes them.
     if (isCounted) return Math.max(count, counted - lost)
     const mayLack = cursor < log.base && remoteReads.isPossible(true)
     const lacking = mayLack

@@ -1,6 +1,7 @@
 /**
- * Projection of the consumer groups: each one's cursor, members and leases. It knows jobs only by their log indexes.
- * In a merge by snapshot, the snapshot wins, and members that it lacks join again.
+ * The replicated table of consumer groups: each group's cursor, members and leased jobs. It knows jobs only by their
+ * log indexes. When a snapshot replaces the table, local changes are discarded, and members that the snapshot lacks
+ * join again.
  */
 import {
   consumeLimits,
@@ -63,7 +64,7 @@ export class Groups extends GroupRows {
   readonly unassigned = new WeakMap<Group, number>()
   /** The groups whose unassigned jobs `GroupReports` has yet to count. */
   readonly uncounted = new Set<Group>()
-  /** A running total of the bytes of the leases copied into undo steps. */
+  /** A running total of the bytes copied so that changes to job leases can be undone after a log truncation. */
   copiedBytes = 0
   /** Rises whenever dead letters are applied. */
   deadRevision = 0

@@ -47,10 +47,16 @@ export interface GroupRow {
   readonly leftAt: Timestamp
   /** The user that created the group. Absent if an earlier release created it. */
   readonly owner?: string | undefined
-  /** The dead letters after `deadCursor` and up to `deadUpTo` are to run again. Feature level 5. */
+  /**
+   * The log range (`deadCursor`, `deadUpTo`] contains dead letters that an operator has requeued as jobs. Feature level
+   * 5.
+   */
   readonly deadCursor?: LogIndex | undefined
   readonly deadUpTo?: LogIndex | undefined
-  /** The jobs after the cursor that the root has found on no server, for reports. Feature level 5. */
+  /**
+   * The number of jobs after the group's cursor whose messages the root has found on no server. Used for reports.
+   * Feature level 5.
+   */
   readonly missedAhead?: number | undefined
   /**
    * `missedAt` is the index at which `missed` last increased, `missedUpTo` an upper bound of the missed jobs' indexes,
@@ -103,7 +109,7 @@ export interface LeaseRow {
   readonly topic?: string | undefined
   /** The members' servers that no longer have these jobs' messages. */
   readonly lackedBy?: readonly PublisherId[] | undefined
-  /** The indexes are those of dead letters, which run again as their originals. */
+  /** These jobs are requeued dead letters. Workers receive the original messages, rebuilt from the dead letters. */
   readonly isRevived?: boolean | undefined
   /** `reason` and `error` record how the last attempt ended, for the dead letters. An earlier release may drop both. */
   readonly reason?: DeadLetter['reason'] | undefined
@@ -181,7 +187,10 @@ export type Operation = { readonly group: string } & (
   | { readonly does: 'expire'; readonly term: string }
   /** The root releases the jobs of a member that has not resumed in time. Feature level 5. */
   | { readonly does: 'release'; readonly term: string; readonly key: string }
-  /** From the root: sets `missedAhead`, unless the cursor has moved. Feature level 5. */
+  /**
+   * The root records how many jobs after the group's cursor no server has (`missedAhead`). Ignored if the cursor has
+   * moved meanwhile. Feature level 5.
+   */
   | { readonly does: 'survey'; readonly term: string; readonly from: LogIndex; readonly missed: number }
   /** An operator requeues all dead letters so far. Feature level 5. */
   | { readonly does: 'revive' }

@@ -1,4 +1,4 @@
-/** The dependencies available to the folders above `history/`. */
+/** The dependencies of broker components that use the message history, including everything that it builds on. */
 import type { Archive } from './storage/archive.js'
 import type { RemoteReads } from './copying/remote-reads.js'
 import type { History } from './reading/history.js'

@@ -5,7 +5,7 @@
 import type { CommonParts } from '../common/parts.js'
 
 type BarrierNeeds = Pick<CommonParts, 'options' | 'ownEntries' | 'time'>
-/** Dead waiters are pruned at this queue length. */
+/** The number of waiting requests at which abandoned ones are first removed. */
 const pruneEvery = 1_024
 
 export interface BarrierWaiter {

@@ -80,7 +80,10 @@ export class CatchingUp {
     return nextMs
   }
 
-  /** More of the client's history may still arrive, or is in the log and waits for its commit. */
+  /**
+   * Whether log entries that the client has already seen may still arrive at this server, or have arrived and are not
+   * applied yet.
+   */
   #isFetching(lineage: Lineage): boolean {
     const { commit, loads, log, role } = this.needs
     return role.isOrphan || !loads.hasCaughtUp() || commonPrefix(lineage, log.lineage) > commit.applied

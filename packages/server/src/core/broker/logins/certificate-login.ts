@@ -28,7 +28,7 @@ export function memberByCertificate(
     )
   if (username !== '' && username !== anonymous && username !== name)
     return refusal('bad-credentials', `the client certificate is for ${name}, not ${username}`)
-  // Ignoring the token would drop its permissions, which may be restrictions.
+  // Refuse rather than ignore the token, since it may restrict the client's permissions.
   if (token !== undefined)
     return refusal('bad-credentials', 'log in with either a client certificate or a token, not both')
   const account = directory.find(name)?.account ?? externalAccountId

@@ -44,7 +44,7 @@ interface OpenFlood extends LoginQuestion {
   /** The requesting link; undefined for a local client. */
   readonly from: LinkId | undefined
   readonly expiresMs: number
-  /** Branches that have not answered. */
+  /** The links of the neighbours that have not answered the lookup yet. */
   readonly unanswered: Set<LinkId>
   readonly salts: Set<string>
   busy: boolean
@@ -119,7 +119,7 @@ export class LoginFlood {
   tick(): void {
     for (const flood of this.#open.values()) {
       if (flood.expiresMs > this.needs.time.nowMs) return
-      // The requester has already timed out.
+      // Drop the expired lookup without an answer, since its requester has already timed out.
       this.#close(flood)
     }
   }
@@ -170,12 +170,13 @@ export class LoginFlood {
     const { username } = question
     const user = directory.find(username)
     const known = user ?? provisional.find(username)
-    // A log entry may hold any text. An account that is not hex cannot log in, and neighbours would reject it as an
-    // answer.
+    // A logged account may have any text as its salt and verifier. If they are not hex, it cannot log in, and
+    // neighbours would reject an answer that contains them.
     if (known === undefined || !hexBytes.test(known.salt) || !hexBytes.test(known.verifier)) return undefined
     const { salt } = known
     if (question.verifier === undefined) return { ...unknownUser, salts: [salt] }
-    // The requester will soon see the ban, and must not admit the user before that.
+    // Answer "busy" for a banned user. The asking server will soon see the ban in its log, and must not admit the user
+    // before that.
     if (user?.ban !== undefined) return { ...unknownUser, busy: true }
     if (isAbout(question, known)) return { ...unknownUser, account: registrationOf(known) }
     // An account that is only cached from another server, and not in the log yet, is no reason to reject the login.

@@ -18,7 +18,7 @@ export type Finding =
   | { readonly found: 'in-log' }
   /** The user exists with a different password. */
   | { readonly found: 'other-secret' }
-  /** Neither the log nor any branch knows the name. */
+  /** Neither the local log nor any other server knows the user name. */
   | { readonly found: 'unknown' }
   /** Not all servers could be asked. */
   | { readonly found: 'no-answer'; readonly info: string }

@@ -64,7 +64,10 @@ export class NumberedSessions {
     this.needs.takeovers.end(before, this.#markOf(client, resume.session, holder))
   }
 
-  /** An expired session that continues counts against the quota of publishers again. Call before `begin`. */
+  /**
+   * Resuming an expired session counts against its user's quota of publishers again. Reserves that quota, or returns
+   * the refusal. Call before `begin`.
+   */
   whyNotRestore(client: ClientState, request: LoginRequest): Refusal | undefined {
     const { resume, username, holder } = request
     if (resume === undefined || client.session !== undefined || !isNumbered(client.features)) return undefined
@@ -115,8 +118,8 @@ export class NumberedSessions {
     // Every server must choose the same number for a retry, so use only the replicated records of expired sessions.
     if (!client.capabilities.receivesMessages)
       return applied > 0 ? 0 : expiredPublishers.duplicatesUpTo(publisher)
-    // The applied state still has the session. If the end of the log does not, the session has expired in an entry that
-    // is not applied yet.
+    // The session exists as of the applied index. If the log nevertheless does not know its publisher, a later entry
+    // that is not applied yet has expired the session.
     if (applied > 0) return log.has(publisher, 1) ? 0 : applied
     const known = expiredPublishers.lastNumberOf(publisher)
     if (known > 0 || resume.lineage === undefined || placedUpTo === 0 || placedUpTo > maxClaimedNumber)
@@ -142,8 +145,8 @@ export class NumberedSessions {
 }
 
 /**
- * The session's publisher id. A client that names no instance (`holder`) is taken to be the previous one, and keeps its
- * publisher id.
+ * The session's publisher id. A client that sends no instance id (`holder`) is assumed to be the instance that last
+ * used the session, and keeps that publisher id.
  */
 function publisherFor({ holder, resume }: LoginRequest, id: SessionId, mark: string): PublisherId {
   return holder === '' ? (resume?.publisher ?? publisherOf(id, undefined)) : publisherOf(id, mark)

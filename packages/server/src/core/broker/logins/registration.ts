@@ -103,7 +103,7 @@ export class Registration implements LogProjection {
     this.republish(account, () => {
       if (decisions.of(client) === undefined) return
       const owner = directory.find(username)
-      // The entry was dropped with a diverged history, and the name is still free.
+      // The registration was lost when a diverged log was replaced. The name is still free, so try again.
       if (owner === undefined) return this.#enter(client, secret, account)
       if (owner.verifier !== verifier) return this.#fail(client, username, nameTaken(username))
       if (owner.ban !== undefined) return this.#fail(client, username, banned(owner))

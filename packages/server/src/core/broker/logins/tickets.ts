@@ -20,8 +20,8 @@ export const maxTicketsPerUser = 16
 export const maxTickets = 50_000
 const maxTicketsPerEntry = 250
 /**
- * The length of a ticket id in hex digits. A stored hash is this id, which depends only on the ticket, followed by the
- * proof.
+ * The length of a ticket id in hex digits. A stored ticket is this id, which depends only on the ticket, followed by a
+ * hash that also covers the password.
  */
 const idLength = 16
 const hashPattern = /^[0-9a-f]{48}$/

@@ -55,7 +55,7 @@ export class PageCollector<Item> {
 
   #trim(): void {
     const { limit } = this.request
-    // A table that changes during a query can show an item twice.
+    // Remove duplicates: a table that changes during a query can yield an item twice.
     const sorted = this.#entries
       .sort(([a], [b]) => this.#compare(a, b))
       .filter(([key], k, all) => k === 0 || this.#compare(key, all[k - 1]![0]) !== 0)

@@ -20,7 +20,7 @@ export interface Passage {
   readonly username: string
   readonly topic: string | undefined
   readonly bytes: number
-  /** The activity as JSON, possibly truncated; undefined if not requested. */
+  /** The message's payload as JSON, possibly truncated. Undefined if the trace did not ask for payloads. */
   readonly activity: string | undefined
   /** Matching messages skipped since the previous sample. */
   readonly passedOver: number

@@ -64,7 +64,7 @@ export class Trace {
     return isMatching
   }
 
-  /** Activities were appended to the log. @param first the index of the first */
+  /** Samples a batch of messages that was appended to the log. @param first the log index of the first message */
   logged(run: LogRun, first: LogIndex, here: Pick<Passage, 'isPlacedHere' | 'loggedMs'>): void {
     if (!this.matches(run.topic)) return
     let next = 0
@@ -120,7 +120,7 @@ export class Trace {
     this.#from = this.#intervalAfter(timestamp)
   }
 
-  /** The start of the interval after this timestamp's. */
+  /** The start of the first sampling interval after this timestamp. */
   #intervalAfter(timestamp: Timestamp): Timestamp {
     return (Math.floor(timestamp / this.#intervalTicks) + 1) * this.#intervalTicks
   }

@@ -1,4 +1,4 @@
-/** The dependencies available to the folders above the replicated tables. */
+/** The dependencies of broker components that use the replicated tables, such as accounts and MQTT sessions. */
 import type { Amendments } from '../accounts/amendments.js'
 import type { Directory } from '../accounts/directory.js'
 import type { MemberRights } from '../accounts/member-rights.js'

@@ -215,7 +215,7 @@ export class PersistentSessions extends SessionRows {
           this.#keepFormer(index, key, operation.filter, operation.at)
         return isHolder ? this.set(index, key, ['s', operation.filter], undefined) : undefined
       case 'release':
-        // A release from an old connection must not free a packet id that its successor uses.
+        // A late PUBREL from an old connection must not free a packet id that the session's newer connection uses.
         if (isHolder || this.get(key, 'i', operation.id)?.stamp === stamp)
           this.set(index, key, ['i', operation.id], undefined)
         return
@@ -450,9 +450,9 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
-   * Deduplicates a QoS 2 message.
-   * @param timestamp the message's timestamp, or 0 if it is marked as a resend, so that it is recorded as one however
-   * long after the reconnect it arrives
+   * Deduplicates a QoS 2 message. A message that arrives soon after a reconnect is also recorded as a possible resend.
+   * @param timestamp the message's timestamp. Pass 0 for a message that is marked as a resend, so that it is recorded
+   * however late it arrives.
    * @returns false for a duplicate
    */
   #receive(

@@ -97,7 +97,10 @@ export interface Assignment {
   readonly retained?: string | undefined
   /** For a retained message, the identifier of the subscription that requested it. Feature level 5. */
   readonly identifier?: number | undefined
-  /** An unsent retained message (id 0) is sent after the stream's messages up to this index. */
+  /**
+   * For a retained message that is still unsent (`id` 0): it is due once the ordinary messages up to this log index
+   * have been sent.
+   */
   readonly after?: LogIndex | undefined
 }
 
@@ -155,11 +158,16 @@ export interface WillRow {
 export interface WillAuthor {
   readonly username: string
   readonly clientId: string
-  /** The rules of the author's login allow the will, so it needs no allow rule of the cluster. */
+  /**
+   * The ACL rules that came with the client's login allow the will's topic, so no cluster-wide allow rule is needed.
+   */
   readonly hasOwnRule: boolean
 }
 
-/** Each operation names a session by `key`, and one of its connections by `stamp`. */
+/**
+ * A logged change to an MQTT session. `key` identifies the session, and `stamp` one of its connections; later
+ * connections have higher stamps.
+ */
 export type Operation = { readonly key: string; readonly stamp: number } & (
   | ({
       readonly does: 'connect'
@@ -168,7 +176,8 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       /** Restores a connection that the root has declared lost, but that is still open. Feature level 5. */
       readonly isAgain?: boolean | undefined
       /**
-       * Keep the records of resent messages: they are still recent, even if log time has jumped ahead. Feature level 5.
+       * Keep the session's records for deduplicating resent messages. They are still recent, even if a jump in the
+       * log's timestamps makes them look old. Feature level 5.
        */
       readonly keepsResends?: boolean | undefined
     } & Pick<SessionRow, 'clientId' | 'expiryMs' | 'username'>)
@@ -177,7 +186,10 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly filter: string
       readonly at: LogPosition
     } & SubscriptionOptions & {
-        /** The replaced subscription still applies up to `at`. Feature level 5. */
+        /**
+         * If this replaces a subscription with the same filter, the old one still applies to messages up to `at`.
+         * Feature level 5.
+         */
         readonly keepsFormer?: boolean | undefined
       })
   /** If `at` is given, the subscription still applies up to that position. Feature level 5. */
@@ -187,7 +199,10 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
   | ({
       readonly does: 'progress'
       readonly at: LogPosition
-      /** Deletes the former subscriptions that pass `deliveredTest`. Feature level 6. */
+      /**
+       * Also delete the ended or replaced subscriptions whose messages are all acknowledged (`deliveredTest`). Feature
+       * level 6.
+       */
       readonly dropsFormer?: boolean | undefined
     } & ProgressRow)
   | {

@@ -259,8 +259,8 @@ export class SessionDeadlines {
       return this.#isDue(nowMs + 2 * checkEveryMs)
     }
     const lost = new Set(gone.filter(isLost).map(([server]) => server))
-    // When this root stops being outnumbered by lost servers, it assumes that a partition has healed. Ending a lost
-    // server's sessions also removes it from that count, so clear the flag in that case.
+    // If this root had lost more servers than it had left, and that stops being so, it assumes that a partition has
+    // healed. But the count of lost servers also falls when their sessions are ended, so clear the flag then.
     this.#wasOutnumbered = isOutnumbered && lost.size === 0
     return lost
   }

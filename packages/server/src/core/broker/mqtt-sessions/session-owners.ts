@@ -19,7 +19,10 @@ export const sessionKeyOf = (
     .replaceAll('/', '_')
 
 export class SessionOwners {
-  /** The former accounts that each row has already been checked against, to avoid repeated hashing. */
+  /**
+   * For each session, the deleted or replaced accounts that it is known not to belong to. This avoids hashing its key
+   * again.
+   */
   readonly #checked = new WeakMap<SessionRow, string>()
 
   constructor(

@@ -6,20 +6,26 @@ import { heapCosts } from '../quotas/heap-costs.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
 import * as rows from './rows.js'
 
-/** The row types of a session, by the letter that begins the `PART` of their key. */
+/**
+ * A session is stored as several rows with keys of the form `SESSION/PART`. This maps the first letter of `PART` to the
+ * row's type.
+ */
 interface Parts {
   /** The session itself. */
   readonly h: rows.SessionRow
   readonly p: rows.ProgressRow
   /** Subscriptions, by filter. */
   readonly s: rows.SubscriptionRow
-  /** Former subscriptions, by last index and filter. Feature level 5. */
+  /**
+   * Subscriptions that were ended or replaced, but still apply to older, undelivered messages. Keyed by the last log
+   * index that they cover, and their filter. Feature level 5.
+   */
   readonly f: rows.FormerRow
   /** Incoming QoS 2 messages that are not released yet, by packet id. */
   readonly i: rows.ReceiptRow
   /** Possible resends received right after a takeover, by packet id and hash. The value is the connection's stamp. */
   readonly r: number
-  /** Wills, by the connection's stamp. */
+  /** Wills, by the id (`stamp`) of the connection that set them. */
   readonly w: rows.WillRow
   /** The index at which each server was declared gone. Stored under the empty session key. */
   readonly g: number
@@ -108,7 +114,10 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   #resending = 0
   /** Called when a session's subscriptions or its progress change. */
   onPending: (key: string) => void = () => undefined
-  /** Called when a session connects or ends, or its will changes; with the empty key for a server's state. */
+  /**
+   * Called with a session's key when it connects or ends, or its will changes. The key is empty if the change concerns
+   * a server rather than a session.
+   */
   onLifecycle: (key: string) => void = () => undefined
 
   constructor() {

@@ -26,7 +26,10 @@ export interface OperationRedactionNeeds extends Pick<
   readonly groups: Pick<GroupRows, 'all'>
 }
 
-/** The indexes of the latest purges that overlap a group's jobs and its dead letters; 0: none. */
+/**
+ * The log indexes of the latest purges whose filters overlap a consumer group's jobs, and its dead letters. 0 if there
+ * is none.
+ */
 type GroupPurges = Readonly<Record<'jobs' | 'deadLetters', LogIndex>>
 
 /**

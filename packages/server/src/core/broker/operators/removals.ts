@@ -28,7 +28,10 @@ interface Plan<Item> {
   bodiesOf(items: readonly Item[]): readonly Uint8Array[]
 }
 
-/** Each step waits for the previous one, so that other entries are not held up. */
+/**
+ * The number of items removed per batch. Each batch waits for the previous one, so that other log entries are not held
+ * up.
+ */
 const stepItems = maxConnectionsPerEntry
 
 export class Removals {

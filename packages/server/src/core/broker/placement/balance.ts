@@ -168,7 +168,8 @@ export class Balance implements LinkOwner {
 
   #offer(maySendResidents: boolean): void {
     const { loads, time } = this.needs
-    // A slot reserved for a client that cannot move would block others until it expires.
+    // Do not offer clients that cannot be redirected now. The slots reserved for them at the other server would stay
+    // blocked until they expire.
     for (const client of this.#newClients)
       if (!this.needs.movable.canMove(client)) this.#newClients.delete(client)
     const residents = maySendResidents && this.#hasTooMany() ? this.#movableClients().length : 0
@@ -221,7 +222,8 @@ export class Balance implements LinkOwner {
   }
 
   #send({ to, ofResidents }: Offer, { count, had }: Acceptance): void {
-    // The target accepts at the lower threshold for new clients, so check that a move is still worthwhile.
+    // The other server accepts at the small load difference that justifies redirecting new clients. Moving established
+    // ones needs a larger difference, so check that here.
     const isWorthMoving = this.#ours - had >= worthMoving
     let left = count
     this.#refusals = 0
@@ -242,7 +244,10 @@ export class Balance implements LinkOwner {
       this.needs.outbox.report({ event: 'clients-moved', to: to.name, count: moved.length })
   }
 
-  /** Movable clients, least affected first: one that resumes misses nothing, an anonymous plain client may. */
+  /**
+   * The clients that can be redirected, least affected first: those that resume from a log position and miss nothing,
+   * then other named users, then anonymous clients, which may miss messages.
+   */
   #movableClients(): ClientState[] {
     const { sessions, time } = this.needs
     const ranks: ClientState[][] = [[], [], []]

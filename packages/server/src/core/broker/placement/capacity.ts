@@ -176,7 +176,7 @@ export class Capacity implements SessionListener, LinkOwner {
     const { decideWithinMs } = options.timing
     this.#waiting.set(client, request)
     decisions.begin(client, {
-      // Authentication has already used part of the timeout.
+      // Keep the login's existing deadline, so that authentication and the wait for a slot share one timeout.
       deadlineMs: decisions.of(client)?.deadlineMs ?? time.nowMs + decideWithinMs,
       onDeadline: () =>
         this.#refuse(request, 'all servers are full, and another one is still being started, try again'),

@@ -120,7 +120,8 @@ export class DrainTargets implements LinkOwner {
   /** This process has stalled since it asked, so servers that answered may be gone. */
   get isStale(): boolean {
     const { leaveWaitMs, silenceLimitMs } = this.needs.options.timing
-    // Allow for the longest wait for answers, plus the timer delay that counts as a stall.
+    // The first term is the longest wait for answers. The second is how late a timer must fire for the process to count
+    // as stalled.
     return this.needs.time.nowMs > this.#askedMs + leaveWaitMs / 2 + silenceLimitMs / 4
   }
 

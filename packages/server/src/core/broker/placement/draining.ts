@@ -41,7 +41,7 @@ const recheckMs = { needed: 500, spare: 2_000 }
 const unchecked = 'checking that the other servers can commit without it'
 
 export class Draining {
-  /** Waiting for reservations from other servers. */
+  /** Whether this server is waiting for other servers to reserve slots for its clients. */
   #isAsking = false
   #nextRoundMs = 0
   #isDone = false

@@ -37,7 +37,7 @@ const maxClients = 1_000_000_000
 /** Beyond this tree size the announcement interval grows, up to tenfold. */
 const maxSizeAtFullRate = 50
 
-/** Sums over the participating servers. */
+/** The number of servers that take part in load balancing, and their total number of clients. */
 export interface LoadTotals {
   readonly servers: number
   readonly clients: number
@@ -54,7 +54,7 @@ const nothing: Announcement = { servers: 0, clients: 0, least: [] }
 
 export class Loads implements TreeListener {
   readonly #below = new Map<LinkId, Announcement>()
-  /** The parent's announcement for the whole tree. */
+  /** The client counts of the whole tree, as last reported by the parent. */
   #above: Announcement | undefined
   #ownSeen = 0
   #wasDraining = false
@@ -77,7 +77,7 @@ export class Loads implements TreeListener {
 
   constructor(private readonly needs: LoadsNeeds) {}
 
-  /** Local clients plus reservations. */
+  /** The number of local clients, plus the slots reserved for clients that are being redirected here. */
   get own(): number {
     const { livingClients, expectedCount } = this.needs
     // Clients that are only registering, or half-closed, do not count.
@@ -103,7 +103,8 @@ export class Loads implements TreeListener {
 
   get averageClients(): number {
     const { servers, clients } = this.totals
-    // The local count is newer than the announced one.
+    // The totals from the parent contain the client count that this server last reported. Correct for the change since
+    // then.
     const stale = this.#above === undefined ? 0 : this.own - this.#ownSent
     return (clients + stale) / Math.max(1, servers)
   }

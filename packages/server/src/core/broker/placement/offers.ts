@@ -19,11 +19,14 @@ const keptForMs = 1_000
 /** Backoff for a server that refused or did not answer. */
 const backoffMs = 2_000
 /**
- * Minimum timeout when this server is full. The target may be starting up, and waiting is cheaper than starting
- * another.
+ * The minimum time that a full server waits for another server to accept its clients. That server may be starting up,
+ * and waiting is cheaper than starting a further one.
  */
 const requestTimeoutMs = 2_000
-/** How long the load in an answer overrides an unchanged announcement. */
+/**
+ * A server that answers an offer of clients reports its current load. That figure is preferred for this long, unless
+ * its regular load report changes.
+ */
 const answerValidMs = 2_000
 
 export interface Candidate {
@@ -75,7 +78,7 @@ export class Offers {
     private readonly refused: () => void = () => undefined,
   ) {}
 
-  /** Clients in unanswered offers. */
+  /** The number of clients that were offered to other servers which have not answered yet. */
   get pending(): number {
     let pending = 0
     for (const { offer } of this.#exchanges.values()) pending += offer?.count ?? 0

@@ -1,4 +1,7 @@
-/** The dependencies available to the folders above `placement/`. */
+/**
+ * The dependencies of broker components that use load balancing, publishing or subscribing, including everything that
+ * those build on.
+ */
 import type { DeliveryParts } from '../delivery/parts.js'
 import type { Balance } from './balance.js'
 import type { Capacity } from './capacity.js'

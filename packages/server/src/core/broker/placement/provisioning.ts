@@ -88,7 +88,7 @@ export class Provisioning {
   advance(): void {
     const { time, options, outbox, startPermits } = this.needs
     const stage = this.#stage
-    // Clients that are still waiting trigger a retry.
+    // Going back to idle is enough: any client that is still waiting for a slot asks for a new server again.
     if (stage.is === 'waiting' && time.nowMs >= stage.untilMs) this.#stage = { is: 'idle' }
     if (stage.is !== 'starting') return
     const { startWithinMs } = options.timing

@@ -25,7 +25,10 @@ export class Shutdown {
   closingMs = 0
   #closing: Closing | undefined
   #hasClients = false
-  /** Stale requests for slots are repeated only once, so that the shutdown terminates. */
+  /**
+   * After a process stall, other servers are asked again to take our clients. That is done only once, so that the
+   * shutdown terminates.
+   */
   #hasAskedAgain = false
 
   constructor(private readonly needs: ShutdownNeeds) {}

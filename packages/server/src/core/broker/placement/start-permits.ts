@@ -68,11 +68,12 @@ export class StartPermits {
     question?.answer({ ok, servers })
   }
 
-  /** Releases the permit held in this subtree, after success or failure. */
+  /** Tells the root that an attempt to start a server has succeeded or failed, so that it can permit the next. */
   over(): void {
     const { role, links, time, options } = this.needs
     const parent = role.parentLink
-    // Waiting requesters must learn of the new server first, or they would start another.
+    // Delay the next permit until the servers that are waiting for one have learnt of the new server, or they would
+    // start another.
     const propagationMs = Math.max(minPropagationMs, 3 * options.timing.syncEveryMs)
     if (role.isRoot) this.#takenUntilMs = Math.min(this.#takenUntilMs, time.nowMs + propagationMs)
     else if (parent !== undefined) links.send(parent, { type: 'GROW_OVER' })

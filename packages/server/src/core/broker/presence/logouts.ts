@@ -9,7 +9,7 @@ export interface LogoutsNeeds extends SessionParts {
 }
 
 export class Logouts {
-  /** Sockets that stay open for the confirmation, with their deadlines. Oldest first. */
+  /** The clients whose sockets stay open until their logout is confirmed, with their deadlines. Oldest first. */
   readonly #waiting = new Map<ClientId, number>()
 
   constructor(private readonly needs: LogoutsNeeds) {}

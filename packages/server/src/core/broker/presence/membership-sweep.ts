@@ -14,10 +14,13 @@ interface Sweep {
   readonly number: number
   /** The parent link to answer on, or undefined at the root. */
   readonly requester: LinkId | undefined
-  /** Children that have not answered. */
+  /** The links of the children that have yet to report which servers in their subtrees are alive. */
   readonly waiting: Set<LinkId>
   readonly present: Set<PublisherId>
-  /** At the root: the servers that should answer. */
+  /**
+   * At the root: the other servers that have users or sessions according to the log, and so should be reported as
+   * alive.
+   */
   readonly expected: readonly PublisherId[]
   readonly deadlineMs: number
 }
@@ -35,7 +38,7 @@ export class MembershipSweep implements TreeListener {
   #dueMs: number | undefined
   /** The loss of a server has yet to be reported to the root. */
   #isLossUnreported = false
-  /** At the root: servers with users that answered the last sweep. Cleared on any loss. */
+  /** At the root: the servers with users that the last poll found alive. Cleared whenever a server is lost. */
   #present: ReadonlySet<PublisherId> = new Set()
 
   constructor(private readonly needs: MembershipSweepNeeds) {}
@@ -57,7 +60,10 @@ export class MembershipSweep implements TreeListener {
     this.#present = new Set()
   }
 
-  /** A server that attaches during a sweep is asked too, or its users would go offline. */
+  /**
+   * A child that attaches during a poll for live servers is asked too. Otherwise it would be declared gone, and its
+   * users offline.
+   */
   childJoined({ child: { link } }: ChildJoined): void {
     if (this.#sweep === undefined) return
     this.#sweep.waiting.add(link)
@@ -77,11 +83,11 @@ export class MembershipSweep implements TreeListener {
 
   /**
    * Call when the log shows a login at `server`. The entry may be old (from a merged tree or from disk) and its server
-   * dead, so an unconfirmed server triggers a sweep.
+   * dead. So unless that server is known to be alive, the root polls the tree.
    */
   heardOf(server: PublisherId): void {
     const { role, self } = this.needs
-    // A running sweep checks for new servers when it completes.
+    // A poll that is in progress checks for new servers when it completes.
     if (!role.isRoot || this.#sweep !== undefined || server === self.publisher) return
     if (!this.#present.has(server)) this.#isLossUnreported = true
   }
@@ -97,7 +103,9 @@ export class MembershipSweep implements TreeListener {
     this.#answerIfAll()
   }
 
-  /** Reports a lost server to the parent, or at the root schedules a sweep. Call at the end of a turn. */
+  /**
+   * Reports a lost server to the parent or, at the root, schedules a poll for live servers. Call at the end of a turn.
+   */
   flush(): void {
     if (!this.#isLossUnreported) return
     const { role, links, time, options } = this.needs
@@ -115,7 +123,8 @@ export class MembershipSweep implements TreeListener {
     // would wait in vain for its answer.
     if (!role.isRoot) return
     if (this.#sweep !== undefined && time.nowMs >= this.#sweep.deadlineMs) {
-      // A server is slow or hostile. Retry rather than guess that it is gone.
+      // The poll for live servers has timed out, because one is slow or hostile. Poll again rather than assume that it
+      // is gone.
       this.#sweep = undefined
       this.serverLeft()
     }
@@ -166,7 +175,7 @@ export class MembershipSweep implements TreeListener {
     // liveness; another poll follows.
     if (this.#isLossUnreported || this.#dueMs !== undefined) return
     this.#present = present
-    // Servers that appeared during the sweep and did not answer need another sweep.
+    // Poll again if a server gained users in the log during this poll, and was not reported as alive.
     for (const server of presence.ownerServers()) if (!missing.has(server)) this.heardOf(server)
   }
 

@@ -37,7 +37,7 @@ export class Moves {
       const ofServer = late.get(server) ?? []
       late.set(server, ofServer)
       ofServer.push([number, recipient])
-      // Restart the timeout, so that a lost entry is retried.
+      // Restart the timeout, so that the user is declared offline again if the log entry below gets lost.
       this.#moves.delete(recipient)
       this.#moves.set(recipient, { from, sinceMs: time.nowMs })
     }

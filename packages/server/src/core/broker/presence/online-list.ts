@@ -8,7 +8,10 @@ const maxListedOnline = 4_096
  * names from earlier releases can reach it, since they may consist of control characters, at six bytes each.
  */
 const maxListedBytes = 1_048_576
-/** Shorter names are not measured: a full list of them fits even if every character is escaped. */
+/**
+ * User names shorter than this are counted at their worst-case size instead of being encoded. A full list of them fits
+ * even if every character is escaped.
+ */
 const measuredFromLength = 33
 const longestEscapeBytes = 6
 

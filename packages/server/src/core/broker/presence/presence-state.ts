@@ -52,7 +52,7 @@ const none: Iterable<string> = []
 export class PresenceState {
   /** The heap that each user's devices and their durable subscriptions take. */
   readonly usage = new Usage()
-  /** A running total of the bytes of the rows copied into undo steps. */
+  /** A running total of the bytes copied so that presence changes can be undone after a log truncation. */
   copiedBytes = 0
   /**
    * Called when a recipient's row has changed or its backlog may start earlier. Undefined means that any recipient may
@@ -169,7 +169,10 @@ export class PresenceState {
     return { users: this.#users.at(index), homes: this.#servers.at(index) }
   }
 
-  /** The rows changed between the last `settle` and `index`, as of `index`. */
+  /**
+   * The rows changed by entries up to `index`, with their values at that index. Changes that `settle` has already made
+   * final are omitted.
+   */
   changesUpTo(index: LogIndex): TableChanges['presence'] {
     return { users: [...this.#users.changesUpTo(index)], homes: [...this.#servers.changesUpTo(index)] }
   }

@@ -36,7 +36,10 @@ export interface PresenceTrackerNeeds extends CommonParts {
 
 /** A connection that lags by more than this is listed separately, so that it does not hold back the shared offset. */
 const farBehindEntries = 1_000
-/** The offset interval grows with the cluster, since every server publishes offsets. */
+/**
+ * Every server periodically logs its clients' consumer offsets. To bound that traffic, the interval grows by this much
+ * per server in the cluster.
+ */
 const confirmPerServerMs = 5
 
 interface LocalConnection {
@@ -87,7 +90,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return this.#locals.size
   }
 
-  /** The last index that a named client has confirmed. */
+  /** The last log index whose delivery the client has confirmed. Anonymous clients are not tracked. */
   confirmedBy(client: ClientId): LogIndex | undefined {
     return this.#locals.get(client)?.confirmed
   }
@@ -299,7 +302,10 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return client.features.confirmsDelivery ? Math.min(confirmed ?? 0, written) : written
   }
 
-  /** The offset that is safe even after a reset: a client that cannot confirm may not have read the latest writes. */
+  /**
+   * The log index up to which the client counts as having read its messages, even if its connection is reset. For a
+   * client that sends no confirmations, this excludes the latest socket writes.
+   */
   #certainOf(local: LocalConnection): LogIndex {
     const { client, ending } = local
     if (ending !== undefined) return ending.certain
@@ -350,8 +356,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
       if (row !== undefined) this.#untrack(local)
       return { after: index, skippedRanges: [] }
     }
-    // The connection is missing from the row if a snapshot contained both its login and the removal of this server. Use
-    // the user's cursor then; the login will be published again.
+    // The presence table lacks this connection if a snapshot covered both its login and an entry that declared this
+    // server gone. Use the user's cursor then; the login will be published again.
     const logged = connection?.[2] ?? row.cursor
     const confirmed = Math.max(logged, this.#localOffset(recipient))
     // A local confirmation may have come with lower cursors for individual durable subscriptions. Until those are

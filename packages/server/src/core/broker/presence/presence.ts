@@ -44,7 +44,10 @@ export interface PresenceNeeds extends PresenceStateNeeds, Pick<CommonParts, 'lo
   /** Called when `server` and its users are declared gone. */
   readonly onGone: (server: PublisherId) => void
   readonly directory: Pick<Directory, 'freedAt' | 'isFree'>
-  /** A name lost or changed its owner, so servers must republish their connections under it. */
+  /**
+   * Called when a user name's account is deleted or replaced. Servers must then log their connections under that name
+   * again.
+   */
   readonly onFreed: () => void
   /** Logins or logouts that clients were notified of have been truncated. */
   readonly onAnnouncedTruncated: () => void

@@ -26,7 +26,10 @@ interface Progress {
    */
   readonly waiting: (readonly [LogIndex, number])[]
   acknowledged: number
-  /** At ack level `held`: the last id acknowledged as logged. */
+  /**
+   * For a client that is acknowledged before the commit (ack level `held`): the highest sequence number that it has
+   * been told is in the log.
+   */
   acknowledgedLogged: number
   /** A duplicate arrived, so repeat the acknowledgement. */
   repeat: boolean
@@ -137,7 +140,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
     while (progress.held < progress.logged) progress.heldBeyond.delete(++progress.held)
     if (progress.client.session?.ackLevel === 'everywhere') {
       progress.waiting.push([index, n])
-      // If every server has already applied the message, acknowledge it now: no further update of that index will come.
+      // If every server has already applied the message, acknowledge it now, since `stable.index` may not advance
+      // again.
       const everywhere = this.needs.stable.index
       if (index <= everywhere) this.#markStable(progress, everywhere)
     }

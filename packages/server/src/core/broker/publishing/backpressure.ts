@@ -53,7 +53,10 @@ export class Backpressure {
     if (!this.#isLagging(1 / 2) && this.needs.logMemory.load <= resumeAtLoad) readFlow.resumeAll('too-fast')
   }
 
-  /** @param share the fraction of the allowed lag in bytes to test against */
+  /**
+   * Whether the disk is behind, or the log has outgrown its size limit by more than is tolerated.
+   * @param share scales the tolerated excess
+   */
   #isLagging(share: number): boolean {
     const { archive, persistence, log, options, retention } = this.needs
     const factor = retention.isBehind ? 1 : lagFactor

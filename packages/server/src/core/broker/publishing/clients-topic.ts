@@ -51,7 +51,7 @@ const holdLogMs = 5_000
 export class ClientsTopic implements LogProjection {
   /** The events whose messages are not in the log yet, by id, in log order. */
   readonly #pending = new Map<string, Pending>()
-  /** The pending events that this server has not published. */
+  /** The events of `#pending` that this server has not submitted to the log. */
   readonly #unsent = new Map<string, Pending>()
   /** The last entry that made an event, and how many it has made. */
   #source = { index: 0, epoch: '', prefix: '', count: 0 }

@@ -18,7 +18,7 @@ interface MessageNumbersNeeds extends SessionParts {
 /** The most bytes that a session may buffer after a gap in its sequence numbers. */
 const maxEarlyBytes = 4_194_304
 
-/** Placeholder that fills the gap of a withdrawn message. */
+/** Takes the place of a message whose sequence number the client has withdrawn, so that the numbers have no gap. */
 const withdrawn: StoredMessage = { body: new Uint8Array(0), topic: undefined, retain: undefined }
 
 const heapBytesOf = ({ body, topic = '' }: StoredMessage): number =>
@@ -61,7 +61,7 @@ export class MessageNumbers {
     if (this.isNew(session, id)) this.take(session, id, withdrawn)
   }
 
-  /** The log or the queue has the first entry of this publisher. */
+  /** Whether this publisher's first entry has been logged, or is waiting to be. */
   hasPublisher(publisher: PublisherId): boolean {
     return this.needs.log.has(publisher, 1) || this.needs.queue.has(publisher, 1)
   }
@@ -117,8 +117,9 @@ export class MessageNumbers {
   }
 
   /**
-   * Claims publisher quota for a new session, or closes the connection. Refusing only the message would not help, since
-   * withdrawing its id also starts the session.
+   * Counts a session's first message against its user's quota of publishers, and closes the connection if the quota is
+   * full. Refusing only the message would not help: the client would withdraw its sequence number, which also adds the
+   * publisher to the log.
    * @throws InvalidCommand
    */
   #claimPublisherQuota(session: NumberedSession): void {

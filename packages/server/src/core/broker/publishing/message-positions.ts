@@ -14,7 +14,10 @@ const maxRanges = maxIdWindow
 export class MessagePositions {
   #ranges: MessagePlace[] = []
 
-  /** @param currentFor the cursor to report for the conflict at position `k` of a run */
+  /**
+   * @param currentFor for a failed compare-and-set at offset `k` of a batch, returns the cursor of the topic's current
+   * retained message
+   */
   constructor(private readonly currentFor: (run: LogRun, k: number) => MessagePlace['current']) {}
 
   /** @param index the log index of the run's first message */

@@ -100,7 +100,8 @@ export class Publishing {
   }
 
   /**
-   * Batch form of `publish`. False: the lines must be handled one by one; any already published are deduplicated by id.
+   * The fast path of `publish`, for a batch. If it returns false, the caller must publish the messages one by one; any
+   * that were already published are deduplicated by sequence number.
    */
   publishLines(client: ClientState, lines: ActivityLines): boolean {
     const { member, session } = client
@@ -254,9 +255,11 @@ export class Publishing {
   }
 
   /**
-   * Queues a message for the log. Servers look for wills and possible duplicates only at the start of a batch, so a
-   * no-op entry goes first to begin one. A will or a QoS 2 message always gets that entry: it changes the session
-   * table, which servers do not expect in a turn with only messages.
+   * Queues a message for the log. Servers check only the first message of a batch for being a will or a duplicate, so
+   * such a message is preceded by a no-op entry, which starts a new batch.
+   *
+   * A will or a QoS 2 message gets the no-op even if it would start a batch anyway. It changes the session table, and
+   * servers skip the work for that in a turn that applies only messages.
    */
   #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
     const { ownEntries, turnChanges } = this.needs

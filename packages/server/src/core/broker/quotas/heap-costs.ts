@@ -30,7 +30,10 @@ export const heapCosts = {
   /** A queued request for a replay or a page of history. */
   request: (filters: readonly string[]): number =>
     filters.reduce((sum, filter) => sum + 50 + textBytes(filter), 600),
-  /** A message that waits behind a missing id, or for an MQTT client. Its payload counts too. */
+  /**
+   * The overhead of a message that is buffered after a gap in sequence numbers, or queued for an MQTT client. Its
+   * payload is charged in addition.
+   */
   waitingMessage: 400,
   /** The retained messages that one subscription of an MQTT client waits for. */
   waitingRetained: (count: number): number => (count === 0 ? 0 : 200 + 8 * count),
@@ -43,7 +46,7 @@ export const heapCosts = {
     400 + textBytes(topic) + 2 * textBytes(body),
   mqttReceipt: 280,
   openPacketId: 32,
-  /** A message in the logged progress of a session. */
+  /** One in-flight or unsent message that an MQTT session's stored delivery progress lists. */
   mqttAssignment: (retainedTopic = ''): number => 100 + textBytes(retainedTopic),
 
   retainedTopic: (topic: string): number => 600 + 2 * textBytes(topic),
@@ -57,7 +60,7 @@ export const heapCosts = {
   groupLease: 450,
   groupJob: 100,
 
-  /** A room member at its own server, in addition to its retained message. */
+  /** The state that a room member's server keeps for it, besides the retained message that represents the member. */
   roomMember: (topic: string, body: Uint8Array | undefined): number =>
     500 + textBytes(topic) + (body?.length ?? 0),
 

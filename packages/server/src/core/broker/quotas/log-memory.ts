@@ -23,12 +23,12 @@ const indexedRunBytes = 48
 const runBytes = 100
 const entryBytes = 500
 const retainedBytes = 700
-/** The running total is noted whenever it has grown by this much. */
+/** The log's cumulative heap usage is sampled, together with the log index, each time it has grown by this much. */
 const markBytes = 65_536
 
 export class LogMemory implements LogProjection {
   readonly #hasDisk: boolean
-  /** The running total at some indexes, oldest first. The first is at or before the base of the log. */
+  /** Samples of the cumulative heap usage by log index, oldest first. The first precedes the log's oldest entry. */
   #marks: (readonly [index: LogIndex, total: number])[] = [[0, 0]]
   #total = 0
   #copied = 0

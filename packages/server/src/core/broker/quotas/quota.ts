@@ -63,10 +63,10 @@ export class Quota {
   }
 
   /**
-   * Returns how far the user with the highest usage exceeds its share, as it can after the limit was lowered or by
-   * writing at several servers at once. Other users may treat that excess as free, so that they keep their reserve. The
-   * share is frozen when it is first exceeded; otherwise their own usage would raise the excess, and grant them the
-   * reserve again.
+   * Returns how far the heaviest user exceeds its fair share. That can happen after the limit is lowered, or if it
+   * writes at several servers at once. Other users may treat the excess as free, so that they are not locked out. The
+   * share is frozen when it is first exceeded. Otherwise their own usage would shrink it, which would raise the excess
+   * and let them take still more.
    */
   noteExcess(): number {
     const { usage, limit } = this
@@ -91,7 +91,7 @@ export class Quota {
 
   /**
    * Returns the refusal text, or undefined if the amount fits. A refusal is counted, and logged at most once a minute.
-   * @param key the row that the amount is for, whose existing claim it would replace
+   * @param key the table row that the amount is for. Quota already reserved for that row counts towards the amount.
    */
   whyNot(user: string, wanted: number, key?: string): string | undefined {
     const amount = key === undefined ? wanted : wanted - this.usage.claimed(key)
@@ -112,7 +112,10 @@ export class Quota {
       : `${user} has used its share of the limit on ${what}, and the rest is reserved for other users`
   }
 
-  /** Counts an admitted amount until the table writes the row with this key. Of two claims for a row, the larger stays. */
+  /**
+   * Reserves quota for an accepted request until its log entry is applied and writes the table row with this key. Of
+   * two reservations for one row, the larger stays.
+   */
   claim(key: string, user: string, amount: number): void {
     if (this.limit < Infinity && amount > this.usage.claimed(key))
       this.usage.claim(key, user, amount, this.needs.time.nowMs + claimMs)
@@ -127,7 +130,7 @@ export class Quota {
 }
 
 /**
- * Claims all of these amounts, each for the row with its key, or none of them.
+ * Reserves all of these amounts in their quotas, or none of them.
  * @returns the first quota that refuses
  */
 export function takeAll(

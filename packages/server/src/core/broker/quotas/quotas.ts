@@ -149,7 +149,8 @@ export function createQuotas(needs: QuotasNeeds) {
       },
       () => heapFor('history', options),
     ),
-    // All registrations count against one pseudo-user, so that the reserve is left for accounts that operators add.
+    // All registrations count against one pseudo-user. No single user can fill a quota, so some of it is left for
+    // accounts that operators add.
     users: quota(
       ['users', 'count', `registered users ${byMemory}`],
       () => {

@@ -65,9 +65,9 @@ export class Usage {
   }
 
   /**
-   * Releases a claim.
-   * @param arrived the part of the claim that the table has taken over
-   * @returns the user that made the claim
+   * Releases quota that `claim` has reserved for a request in flight.
+   * @param arrived how much to release, because it has been applied and counts as actual usage; default: all
+   * @returns the user that made the reservation
    */
   settle(key: string, arrived = Infinity): string | undefined {
     const claim = this.#claims.get(key)
@@ -79,7 +79,10 @@ export class Usage {
     return claim.user
   }
 
-  /** Drops expired claims. A claimed row may never be written, for example if its session was taken over meanwhile. */
+  /**
+   * Releases quota reservations that have timed out. Their requests may never take effect, for example if the session
+   * was taken over meanwhile.
+   */
   expireClaims(nowMs: number): void {
     for (const [key, { untilMs }] of this.#claims) {
       if (untilMs > nowMs) return

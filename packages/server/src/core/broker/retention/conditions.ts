@@ -44,9 +44,9 @@ export class Conditions {
   constructor(private readonly needs: ConditionsNeeds) {}
 
   /**
-   * @param now the timestamp that the run's first entry gets
-   * @returns the entries to log next: those before the first conditional one, or that entry alone with its condition
-   * decided
+   * Returns the entries of a batch to log next: those before its first compare-and-set or, if it begins with one, that
+   * entry alone with its condition decided.
+   * @param now the timestamp that the batch's first entry gets
    */
   nextOf(run: EntryRun, now: Timestamp): EntryRun {
     if (run.columns === undefined && !mayHaveCondition(run)) return run
@@ -130,7 +130,10 @@ export class Conditions {
     this.#scannedUpTo = last
   }
 
-  /** @param last the index of the run's last entry */
+  /**
+   * Records how a batch of entries that is not applied yet will change retained messages.
+   * @param last the log index of its last entry
+   */
   #note(run: LogRun, last: LogIndex): void {
     const { platform } = this.needs
     const change = (topic: string | undefined, version: Version, meta: MessageMeta = {}): void => {

@@ -37,7 +37,10 @@ export interface Cutoff {
    */
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** The policies that overlapped the scope, sorted by filter. The most specific one applies to a topic. */
+  /**
+   * What had expired under each policy that overlapped the filter `scope`, sorted by filter. The most specific one
+   * applies to a topic.
+   */
   readonly policies: readonly (Expired & { readonly filter: string })[]
   /** For topics without a policy, the timestamp up to which messages had expired. */
   readonly upTo: Timestamp
@@ -50,7 +53,10 @@ export interface CutoffFields {
   readonly cutoffs: readonly Cutoff[]
 }
 
-/** The most cutoffs kept per scope. Older ones matter only while the log or a backlog still holds their messages. */
+/**
+ * The most records of expired messages to keep per filter. Older ones matter only while the log or a backlog still
+ * holds their messages.
+ */
 const maxCutoffs = 16
 
 const filter = text(maxTopicBytes)

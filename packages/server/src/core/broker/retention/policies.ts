@@ -37,7 +37,7 @@ import {
 export type { RetentionPolicy }
 
 export interface StoredPolicy extends PolicyRow {
-  /** The cutoffs whose scope is this policy's filter, oldest first. */
+  /** Records of which messages under this filter had already expired at each retention change, oldest first. */
   readonly cutoffs?: readonly Cutoff[] | undefined
 }
 
@@ -70,7 +70,10 @@ interface Held {
 
 /** Rows by filter. A removed policy keeps its row, because concurrent changes to it may still arrive. */
 export class Policies extends KeyedTable<StoredPolicy> {
-  /** Changes that a truncation or snapshot has undone, oldest first. */
+  /**
+   * Policy changes that a log truncation or snapshot has undone, oldest first. They stay in force for a while, since
+   * they may be logged again.
+   */
   #held: readonly Held[] = []
   #releases = 0
   #cutoffs: { readonly revision: number; readonly index: CutoffIndex } | undefined

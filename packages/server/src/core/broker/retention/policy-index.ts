@@ -57,7 +57,7 @@ export function policyOf(filter: string, heads: PolicyRow['heads']): RetentionPo
   return { filter, ageMs, messages: messages === unlimited ? Infinity : messages, bytes }
 }
 
-/** Keeps whatever either policy keeps, under the first one's filter. */
+/** Combines two retention policies by taking the higher value of each limit. The result has `a`'s filter. */
 export function longerOf(
   a: RetentionPolicy | undefined,
   b: RetentionPolicy | undefined,

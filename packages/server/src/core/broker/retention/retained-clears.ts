@@ -2,7 +2,7 @@
 import { count, maybe, pair, record, text, type LogIndex, type Timestamp } from '@jwp/protocol'
 import { defined, KeyedTable, keyedTable } from '../common/keyed-table.js'
 
-/** An MQTT session, and the stamp of one of its connections. */
+/** An MQTT session's key, and the id of one of its connections. Later connections have higher ids. */
 export type Source = readonly [session: string, stamp: number]
 
 export interface Clear {

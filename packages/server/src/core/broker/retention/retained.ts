@@ -95,7 +95,7 @@ export class Retained implements TableProjection {
   #steps: Step[] = []
   #bytes = 0
   #orders = 0
-  /** The topics of the rows. */
+  /** An index of the topics that have a retained message, for matching filters. */
   #tree = new TopicTree<string>()
   #changes = 0
   #settled: LogIndex = 0
@@ -419,7 +419,8 @@ export class Retained implements TableProjection {
     this.#changes++
     this.#steps.push({ index, topic, row, before })
     const isSameOwner = this.#count(row, 1) === this.#count(before, -1)
-    // Settle the topic's quota claim only for this message's size, since a larger message may still be in flight.
+    // Release only as much of the topic's reserved quota as this message uses, since a larger message may still be in
+    // flight.
     this.usage.bytes.settle(topic, row && bytesOf(row) - (isSameOwner ? bytesOf(before) : 0))
     this.usage.topics.settle(topic)
     if (row === undefined) this.#tree.delete(topic)

@@ -77,7 +77,7 @@ export class RetentionChanges {
   #republish(kind: 'policy' | 'purge', missing: () => readonly (PolicyBody | PurgeBody)[]): void {
     const { levelGate, ownEntries } = this.needs
     if (missing().length === 0) return
-    // Wait for the log after the snapshot, which may contain or supersede the missing changes.
+    // First apply the log entries that follow the snapshot, which may contain or supersede the changes that it lacks.
     this.#afterBarrier(() => {
       for (const body of missing()) if (levelGate.open(kind) === undefined) ownEntries.publishJson(kind, body)
     })
@@ -122,7 +122,8 @@ export class RetentionChanges {
   #purge(request: number, { filter, by }: RetentionChange, barrier: LogIndex): void {
     const { log, ownEntries, outbox } = this.needs
     this.needs.droppedBacklogs.purge(filter)
-    // If a snapshot has replaced the entry at `barrier`, purge up to the snapshot's timestamp.
+    // Purge up to the timestamp of the no-op entry at index `barrier`. If a snapshot has replaced that entry, use the
+    // snapshot's timestamp.
     const before =
       barrier > log.base ? log.runFrom(barrier, barrier).firstTimestamp : log.baseline().lastTimestamp
     const body: PurgeBody = { filter, before, by }

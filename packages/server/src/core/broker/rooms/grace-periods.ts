@@ -40,7 +40,7 @@ export class GracePeriods {
     this.#starting.push([row, Math.max(leastMs, Number(own ?? roomLimits.graceMs.default))])
   }
 
-  /** Forgets the row, so that it can be timed again. @returns whether its period was over */
+  /** Returns whether this room member's grace period has ended. If so, forgets it, so that another can begin. */
   takeOver(row: RetainedRow): boolean {
     return this.#over.delete(row) && this.#timed.delete(row)
   }

@@ -10,8 +10,8 @@ import type { CommonParts } from '../common/parts.js'
 export const recentLeavesTable = keyedTable<LogIndex>('room-leaves', count)
 
 /**
- * The number of leaves to remember. A join that is delayed beyond the heartbeat timeout is withdrawn instead
- * (`stale-changes.ts`).
+ * How many departures from rooms to remember, for ignoring late joins. Recent ones suffice: a join that is delayed
+ * beyond the heartbeat timeout is withdrawn by its server (`stale-changes.ts`).
  */
 const keptLeaves = 2_000
 

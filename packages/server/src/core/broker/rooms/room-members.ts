@@ -139,8 +139,8 @@ export class RoomMembers implements SessionListener, TreeListener {
   }
 
   /**
-   * Whether the retained table may be out of date. The cluster that an orphan joins may also be at a lower feature
-   * level.
+   * Whether changes to room members must wait, because this server has no parent or is catching up. Its retained
+   * messages may then be out of date, and the cluster that it joins may be at a lower feature level.
    */
   get #isTableStale(): boolean {
     return this.needs.role.isOrphan || this.#catchUps > 0
@@ -197,7 +197,8 @@ export class RoomMembers implements SessionListener, TreeListener {
       if (whyNot !== undefined) return refusal('no-room', whyNot)
     }
     if (own === undefined) {
-      // A leave also occupies a slot until it is committed, so leaves get a higher limit.
+      // A room that the client is leaving counts against its limit of rooms until the leave is committed, so requests
+      // to leave get a higher limit.
       if (topics.size >= (body === undefined ? 2 : 1) * maxFilters)
         return refusal('no-room', `a connection is in at most ${maxFilters} rooms`)
       this.#topicsOf.set(client.id, topics.add(topic))

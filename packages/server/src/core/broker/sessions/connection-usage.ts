@@ -25,7 +25,10 @@ export class ConnectionUsage implements SessionListener {
   /** The newest connection with each MQTT client id. */
   readonly #byMqttId = new Map<string, Held>()
 
-  /** The bytes of this user's login that a new one replaces: on this connection, or under this MQTT client id. */
+  /**
+   * If a new login replaces one of the same user, on this connection or under this MQTT client id, returns the memory
+   * charged for the old login.
+   */
   replacedBy(client: ClientId, user: string, mqttId: string | undefined): number | undefined {
     const own = this.#held.get(client)
     const held = own ?? (mqttId === undefined ? undefined : this.#byMqttId.get(mqttId))

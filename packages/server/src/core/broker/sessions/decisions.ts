@@ -53,7 +53,7 @@ export class Decisions implements SessionListener {
     this.#open.delete(client)
   }
 
-  /** @returns false if the queue is full */
+  /** Defers a command until the client's pending login or registration ends. @returns false if too many are deferred */
   keepLine(client: ClientState, run: () => void): boolean {
     const lines = this.#queued.get(client) ?? []
     if (lines.length >= maxQueuedCommands) return false

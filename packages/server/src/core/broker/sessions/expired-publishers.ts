@@ -30,7 +30,7 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
    * in no snapshot, so other servers may not have them.
    */
   readonly #unstored = new Map<PublisherId, Expiry>()
-  /** `#unstored` has all expiries after this index. */
+  /** `#unstored` is complete for the publishers that expired after this log index. */
   #unstoredAfter: LogIndex = 0
 
   constructor(private readonly needs: ExpiredPublishersNeeds) {

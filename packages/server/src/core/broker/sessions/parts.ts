@@ -1,4 +1,4 @@
-/** The dependencies available to the folders above `sessions/`. */
+/** The dependencies of broker components that work with client connections and sessions. */
 import type { CommonParts } from '../common/parts.js'
 import type { Quotas } from '../quotas/quotas.js'
 import type { ConnectionLog } from './connection-log.js'

@@ -155,7 +155,8 @@ export class PublisherOwners extends KeyedTable<string> {
     this.#forget(publisher)
     if (before !== undefined) this.#usage.add(before, -1)
     if (user !== undefined) this.#usage.add(user, 1)
-    // A truncation or a snapshot has removed the owner's row, but the session still exists.
+    // A log truncation or a snapshot has removed the record of this publisher's user. The session still exists, so
+    // remember the user locally.
     else if (before !== undefined && this.needs.sessions.appliedNumber(publisher) > 0)
       this.#remember(publisher, before)
   }

@@ -61,7 +61,10 @@ export class Takeovers implements LogProjection, TreeListener {
     return this.#highestStamp
   }
 
-  /** Closes a connection whose session continues elsewhere, with an error if `mark` identifies a different holder. */
+  /**
+   * Closes a connection whose session was resumed on another connection. The client gets an error only if a different
+   * client instance (`mark`) has taken the session.
+   */
   end(before: ClientState, mark: string): void {
     if (before.session?.mark !== mark) {
       const info = 'this session was taken over'
@@ -135,9 +138,9 @@ export class Takeovers implements LogProjection, TreeListener {
     index: LogIndex,
   ): void {
     const order = stamp - ours.stamp || compare(mark, ours.mark) || compare(server, this.needs.self.publisher)
-    // Keep the connection if the entry is from the same client instance and its resumption here is not logged yet. The
-    // client moved here before that entry had replicated, so the entry may have the higher Lamport timestamp although
-    // it is older.
+    // A client may resume at another server and then move here before that resumption has replicated. The older
+    // resumption may then have the higher Lamport timestamp. So keep the connection if the entry is from the same
+    // client instance, and the resumption here is not logged yet.
     const hasMovedHere = mark === ours.mark && ours.toldAt === undefined
     if (order > 0) {
       if (!hasMovedHere) this.end(client, mark)

@@ -49,8 +49,8 @@ export class TopicReaders {
   #wildcardRevision = 0
 
   /**
-   * @param onChanged a client has gained or lost a filter
-   * @param matchOf the object that `matched` may be given for this topic
+   * @param onChanged called when a client gains or loses a filter
+   * @param matchOf finds the object in which `matched` caches a topic's subscribers
    */
   constructor(
     private readonly onChanged?: (client: ClientId, filter: string, sign: 1 | -1) => void,

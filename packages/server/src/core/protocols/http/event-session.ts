@@ -26,7 +26,7 @@ export interface EventRequest {
   readonly filters: readonly string[]
   /** History to send first. */
   readonly from: ReplayStart | undefined
-  /** The position from `Last-Event-ID`, with the lineage up to it and a fresh session token. */
+  /** The log position from `Last-Event-ID`, the log's terms up to that position, and a fresh session token. */
   readonly resume:
     { readonly cursor: EventCursor; readonly lineage: Lineage; readonly session: SessionToken } | undefined
 }
@@ -40,14 +40,19 @@ export interface EventSessionOutput {
   end(): void
 }
 
-/** Publishers whose last number is remembered, to recognise their messages after a merge. */
+/**
+ * The most publishers whose last sequence number is remembered, to drop messages that are logged again when a partition
+ * heals.
+ */
 const maxPublishers = 1_024
 const nothingSent = { replayedUpTo: 0, retainedUpTo: 0 }
 
 export class EventSession {
   #cursor: EventCursor
   #isOpen = false
-  /** Between SUBSCRIBE and REPLAYED at the start: where live messages will begin. */
+  /**
+   * While the initial history and retained messages are being sent: the log position at which live messages will begin.
+   */
   #liveFrom: LogPosition | undefined
   /**
    * The log index at which the last gap ended. Retained messages are fetched again after a gap, but those above this
@@ -57,9 +62,15 @@ export class EventSession {
   /** SUBSCRIBE commands whose retained messages and history have not all come. */
   #unanswered = 0
   readonly #numbers = new Map<PublisherId, number>()
-  /** `#numbers` at the last truncation of the log: these messages may come again at other positions. */
+  /**
+   * Each publisher's last delivered sequence number when the log was last truncated. Messages up to it may arrive
+   * again, at other log positions.
+   */
   #beforeTruncation = new Map<PublisherId, number>()
-  /** The position written by the previous heartbeat, which the next heartbeat confirms. */
+  /**
+   * The log position that had been written at the previous heartbeat. The next heartbeat confirms it to the broker as
+   * delivered.
+   */
   #written: LogPosition | undefined
 
   constructor(

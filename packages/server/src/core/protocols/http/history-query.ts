@@ -60,7 +60,7 @@ function boundOf(text: string | undefined): string | number | undefined {
     throw new InvalidCommand(
       'before and after must be a cursor, a date such as 2026-12-24T18:00Z, or Unix milliseconds',
     )
-  // Servers may be in different time zones.
+  // A time without a zone is ambiguous, since servers may be in different time zones.
   if (time.hasTime && !time.hasZone)
     throw new InvalidCommand(`${text} needs a time zone, such as Z or +01:00`)
   return Date.parse(time.hasZone ? time.text : `${time.text}Z`)

@@ -30,7 +30,10 @@ export interface EventCursor extends LogPosition {
 /** Stands for the epoch of an empty log. */
 export const noEpoch = asEpoch('-')
 
-/** An epoch contains a server's name, and released servers accept line breaks in names. */
+/**
+ * Characters to escape in an event id. The id includes an epoch, which includes a server's name, and released servers
+ * accept line breaks in names.
+ */
 const unsafe = /[\p{Cc}\p{Zl}\p{Zp}]/gu
 const escaped = /\\u([\da-f]{4})/g
 

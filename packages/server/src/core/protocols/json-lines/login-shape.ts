@@ -64,7 +64,10 @@ const maxAgeOf = ({ maxAgeMs }: Fields): number | undefined =>
 
 const maxTicketLength = 2_048
 
-/** A malformed ticket is treated like a stale one: the secret is hashed. */
+/**
+ * Reads the ticket that lets a login skip password hashing. A malformed one is ignored, so the password is checked as
+ * usual.
+ */
 const ticketOf = ({ ticket }: Fields): string | undefined =>
   typeof ticket === 'string' && ticket.length <= maxTicketLength ? ticket : undefined
 

@@ -84,7 +84,7 @@ export class Connecting implements Holder {
     const hasLostOwn = (this.#lossTest ??= admission.lossTest(this.client, this.key))()
     const hasLost = hasLostOwn === false ? this.needs.groupReports.hasMissedFor(this.key) : hasLostOwn
     if (hasLost === undefined) return false
-    // Release the test, which holds history readers, since this object lives as long as the connection.
+    // The check for lost messages is done. Free its history readers, since this object lives as long as the connection.
     this.#lossTest = undefined
     // Start a clean session, so that Session Present = 0 tells the client that it has lost messages.
     if (hasLost) {
@@ -122,7 +122,8 @@ export class Connecting implements Holder {
       this.stamp === 0 ? admission.takeSession(member, holder, identity.clientId, this.will) : undefined
     if (info !== undefined) return { reason: reasons.quotaExceeded, info }
     const reason = isClean && !this.packet.cleanStart ? 'messages-missed' : 'taken-over'
-    // An earlier attempt must not leave a will behind.
+    // If this connection's connect is being logged again, end the earlier attempt without its will, so that the will is
+    // not published.
     if (this.stamp !== 0)
       sessionOperations.add({ does: 'end', key, stamp: this.stamp, expiryMs, keepsWill: false, reason })
     this.stamp = stamp

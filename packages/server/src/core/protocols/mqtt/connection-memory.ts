@@ -33,7 +33,10 @@ export class ConnectionMemory {
     return this.#reserve(bytesOf(packet))
   }
 
-  /** Reserves memory for a connection that stays after its socket has closed. Socket limits do not count it. */
+  /**
+   * Reserves memory for a connection whose state is kept after its socket has closed, since the limits on sockets no
+   * longer count it.
+   */
   linger(): boolean {
     return this.#reserve(exemptBytes + heapCosts.connection + heapCosts.mqttConnection) === undefined
   }

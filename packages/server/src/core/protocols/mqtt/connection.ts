@@ -194,7 +194,7 @@ export class Connection {
     if (this.#isOver) return
     if (event.type === 'logged-in') {
       this.#leaveQueue()
-      // A client without `member` was not admitted here, and is about to be redirected.
+      // If `member` is unset, the credentials were accepted but the client is about to be redirected to another server.
       if (this.client.member !== undefined) this.#loggedIn()
     } else if (event.type === 'unsubscribed')
       // Keep the denied filters: the ACLs are checked for each message, and may allow them again later.
@@ -213,8 +213,9 @@ export class Connection {
 
   /**
    * Sends the packets that are due.
-   * @param isIsolated this server is cut off, so a persistent session gets no acknowledgements
-   * @returns whether to call again after the next turn, or the one entry whose commit the connection waits for
+   * @param isIsolated this server is cut off from the cluster, so a persistent session gets no acknowledgements
+   * @returns whether to call again after the next turn. If the connection waits only for a log entry to be committed,
+   * returns that entry instead.
    */
   advance(isIsolated: boolean): boolean | PendingEntry {
     const { sessionOperations, readFlow, streams, outbox } = this.needs

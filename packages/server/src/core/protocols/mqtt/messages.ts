@@ -46,7 +46,8 @@ export function storedMessageAt(run: LogRun, k: number, index: LogIndex, platfor
     index,
     timestamp: run.firstTimestamp + k,
     topic: run.topic!,
-    // An empty activity clears a retained message, as an empty payload does.
+    // A JWP client clears a retained message with an empty JSON object. MQTT subscribers must see that as an empty
+    // payload.
     payload: run.retain === 'clear' ? nothing : readPayload(body, meta, platform, pooledBytes),
     qos: qos as QoS,
     isRetained: run.retain !== undefined,

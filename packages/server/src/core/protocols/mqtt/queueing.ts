@@ -14,7 +14,7 @@ import { minWindow, type Sending } from './sending.js'
 import type { Match } from './subscriptions.js'
 import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 
-/** The stream pauses while this many messages, or bytes, wait for the window. */
+/** Reading from the log pauses while this many messages, or bytes, are waiting in the client's send queue. */
 const holdAt = 1_024
 const holdAtBytes = 1_048_576
 /** A client may queue this many bytes regardless of its quota, so that it makes progress. */
@@ -22,7 +22,10 @@ const leastBytes = 8_192
 /** Retained messages that may wait for one client. */
 const maxRetained = 1_000_000
 
-/** The retained messages of one subscription. They wait until the backlog from before it has been queued. */
+/**
+ * The retained messages to send for a new subscription. They wait until the session's messages from before that
+ * subscription have been queued.
+ */
 interface RetainedRows {
   readonly request: RetainedRequest
   readonly rows: readonly RetainedRow[]
@@ -42,7 +45,7 @@ export class Queueing {
   /** The bytes last charged to the quota. */
   #countedBytes = 0
 
-  /** @param outgoing packets that have left the send queue, and wait for the log */
+  /** @param outgoing packets that have left the send queue, but cannot be written until a log entry is committed */
   constructor(
     private readonly needs: MqttNeeds,
     private readonly client: ClientState,
@@ -156,7 +159,10 @@ export class Queueing {
     for (const { request } of this.#retained) request.after = Math.min(request.after, end)
   }
 
-  /** Counts what the client holds against its user's quota. @param leaving packets that have just left `outgoing` */
+  /**
+   * Charges the client's queued and in-flight messages to its user's memory quota.
+   * @param leaving the number of packets that were just sent, and are still in memory
+   */
   account(leaving = 0): void {
     const { queuedBytes, tracked } = this.sending
     const bytes = queuedBytes + (this.#waiting + tracked + leaving) * heapCosts.waitingMessage

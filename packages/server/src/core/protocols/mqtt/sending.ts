@@ -60,7 +60,8 @@ export interface Delivery extends Match {
 const maxInFlight = 1_024
 const maxExactlyOnce = 128
 /**
- * Limits the messages tracked from the oldest unacknowledged one on. At the limit, the acknowledged ones are compacted.
+ * The most sent messages to track, counting from the oldest unacknowledged one. At the limit, the records of those
+ * acknowledged out of order are compacted.
  */
 const maxSpan = 4_096
 /** Limits out-of-order acknowledgements, which accumulate across connections and must fit in a progress entry. */
@@ -99,7 +100,10 @@ export class Sending {
   /** Every message up to here is acknowledged, unless it is in flight or waits to be resent. */
   #settledUpTo: LogIndex
   queuedBytes = 0
-  /** Counts the messages that have left the queue or the window. */
+  /**
+   * A counter that rises whenever a message leaves the send queue or stops being in flight. Used to detect a stalled
+   * client.
+   */
   moves = 0
   /** The highest index acknowledged since progress was last logged; Infinity for a message without an index. */
   newestAcknowledged: LogIndex = 0
@@ -432,9 +436,9 @@ export class Sending {
   #ensureCapacity(span: number): boolean {
     if (this.#hasCapacity(span)) return true
     this.compact(this.#position)
-    // Compaction may free nothing below feature level 6, or after an unacknowledged message that was truncated from the
-    // log. In that case, forget the acknowledged QoS 1 messages, which may then repeat on the next connection. QoS 2
-    // messages must not repeat, so they stay.
+    // `compact` may free nothing: below feature level 6, or while a message that was truncated from the log is
+    // unacknowledged. If the list is still full, forget the acknowledged QoS 1 messages, which may then repeat on the
+    // next connection. QoS 2 messages must not repeat, so they stay.
     if (this.#sent.length >= maxSpan) this.#sent.retain(({ qos, state }) => state !== 'done' || qos === 2)
     return this.#hasCapacity(span)
   }

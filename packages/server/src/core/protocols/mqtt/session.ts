@@ -1,4 +1,7 @@
-/** An MQTT session while this server holds it: subscriptions, delivery and its logged progress. */
+/**
+ * An MQTT session while its client is connected to this server: its subscriptions, its delivery, and the logging of how
+ * far delivery has got.
+ */
 import { metaOf, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import { isMemberTopic, isSysFilter, levelSix } from '@jwp/protocol/internal'
 import type { Reliable } from '../../broker/common/adapter.js'
@@ -209,7 +212,8 @@ export class Session implements SendingNeeds {
         return reasons.quotaExceeded
       const rows = wantsRetained ? this.#retainedFor(filter, options) : []
       if (!reserveQuota(filter, rows.length)) {
-        // Refuse the remaining filters too, since each retained lookup could be just as expensive.
+        // The retained messages exceed the quota. Refuse this packet's remaining filters too, rather than repeat an
+        // expensive lookup for each.
         isFull ||= rows.length > 0
         return reasons.quotaExceeded
       }
@@ -309,12 +313,11 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * Which of the session's progress would be missing from the log if the server's shared acknowledged position were at
-   * this index.
+   * Whether this session would need to log its own progress if the acknowledged position that the server's sessions
+   * share were at `watermark`.
    *
-   * - `urgent`: without an entry of its own, a failover would skip messages, or repeat some that were acknowledged
-   *   before the last periodic check.
-   * - `recent`: only acknowledgements since that check, which the next shared position may cover.
+   * - `urgent`: yes, or a failover would skip messages, or repeat some acknowledged before the last periodic check.
+   * - `recent`: only acknowledgements since that check are missing, and the next shared position may cover them.
    */
   unloggedProgressAt(watermark: LogIndex): 'nothing' | 'recent' | 'urgent' {
     const { awaited } = this
@@ -453,10 +456,12 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * The log index up to which messages have been sent, to include in the logged progress, or undefined if the
-   * acknowledged position suffices. Up to this index, the history keeps only the in-flight messages. Otherwise it would
-   * keep, and charge to the quota, all that follow an unacknowledged one, even if they are acknowledged, excluded by No
-   * Local, or newer than an unsubscribe.
+   * The log index up to which messages have been sent, for the session's logged progress. Undefined if the acknowledged
+   * position suffices.
+   *
+   * Logging it lets the history keep only the in-flight messages up to that index. Without it, every message after an
+   * unacknowledged one is kept and charged to the quota, even if it is acknowledged, excluded by No Local, or newer
+   * than an unsubscribe.
    */
   #sentBeyondMark(position: LogIndex): LogIndex | undefined {
     const { sending, subscriptions } = this

@@ -111,8 +111,8 @@ export class Shares {
   }
 
   /**
-   * The client keeps its messages in flight, and may still acknowledge them (MQTT-3.10.4-3).
-   * @returns undefined if there is no such subscription
+   * Ends a shared subscription. The client may still acknowledge its in-flight messages (MQTT-3.10.4-3).
+   * @returns the log entry to wait for, or undefined if there is no such subscription
    */
   unsubscribe(shared: string): PendingEntry | undefined {
     if (this.#suspended.delete(shared)) return noWait

@@ -10,7 +10,7 @@ import type { MqttServices } from './needs.js'
 import { publishLength, type ClientPacket, type OutgoingPublish } from './packets.js'
 import type { Session } from './session.js'
 
-/** Payloads by topic. */
+/** The values of the `$SYS` statistics at one moment, by topic. */
 type Sample = ReadonlyMap<string, string>
 
 interface Reader {

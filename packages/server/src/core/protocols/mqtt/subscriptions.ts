@@ -45,7 +45,7 @@ export class Subscriptions {
   /** Replaced or ended subscriptions that still apply to the backlog, by filter. */
   readonly former = new LazyMap<string, readonly FormerRow[]>()
   #formerTree: TopicTree<readonly FormerRow[]> | undefined
-  /** No former subscription ends before this index. */
+  /** A lower bound of the log indexes at which the subscriptions in `former` stop applying. */
   #firstUntil = Infinity
   #last: { readonly topic: string; readonly rows: readonly Row[] } | undefined
   #lastRow: SubscriptionRow | undefined

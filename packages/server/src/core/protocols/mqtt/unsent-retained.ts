@@ -27,7 +27,11 @@ export class UnsentRetained {
     return this.assignments.length >= this.maxTopics + this.maxFilters
   }
 
-  /** Call in the order of sending. @returns whether the request's next message must be added too */
+  /**
+   * Records an unsent retained message. Call in the order of sending.
+   * @returns false if the subscription's remaining messages need not be added, because its filter stands for them or
+   * the list is full
+   */
   add(request: RetainedRequest, { topic, index }: Pick<RetainedRow, 'index' | 'topic'>): boolean {
     if (request === this.#summarised || this.isFull) return false
     const { filter, options, after } = request

@@ -23,7 +23,10 @@ export class Watermark {
     >,
   ) {}
 
-  /** The highest watermark that was logged, or will be in this turn. */
+  /**
+   * The acknowledged log index that this server's up-to-date MQTT sessions share. It is in the log, or is submitted in
+   * this turn.
+   */
   get mark(): LogIndex {
     return this.#mark
   }

@@ -1,19 +1,21 @@
 /**
- * Counts the activities between two log indexes, including dropped entries, so that a client learns exactly how many it
- * missed. Only the indexes of other entries (markers, registrations…) are stored, since those are rare.
+ * Counts the published messages (activities) between two log indexes, even in the compacted part of the log, so that a
+ * client learns exactly how many it missed. Only the indexes of other entries, such as registrations, are stored, since
+ * those are rare.
  */
 import type { LogIndex, LogRun } from '@jwp/protocol'
 import { maxRememberedOthers } from '@jwp/protocol'
 
 export class ActivityCount {
-  /** Indexes of non-activity entries, ascending. */
+  /** The log indexes of the entries that are not published messages, ascending. */
   #others: LogIndex[] = []
 
   /** @param first the index of the run's first entry */
   appended({ kind, count }: LogRun, first: LogIndex): void {
     if (kind === 'activity') return
     for (let k = 0; k < count; k++) this.#others.push(first + k)
-    // Evicts the oldest in bulk; a client that far behind gets a slight overcount.
+    // Forget the oldest indexes in bulk. Those entries then count as messages, so a client that is that far behind is
+    // told that it missed slightly more than it did.
     if (this.#others.length > 2 * maxRememberedOthers) this.#others.splice(0, maxRememberedOthers)
   }
 
@@ -25,17 +27,17 @@ export class ActivityCount {
     this.#others = [...others]
   }
 
-  /** The stored indexes of non-activity entries in (`after`, `upTo`]. */
+  /** The remembered indexes in (`after`, `upTo`] of entries that are not published messages. */
   othersBetween(after: LogIndex, upTo: LogIndex): LogIndex[] {
     return this.#others.slice(this.#othersUpTo(after), this.#othersUpTo(upTo)).slice(-maxRememberedOthers)
   }
 
-  /** Number of activities in (`after`, `upTo`]. */
+  /** The number of published messages in (`after`, `upTo`]. */
   between(after: LogIndex, upTo: LogIndex): number {
     return upTo - after - (this.#othersUpTo(upTo) - this.#othersUpTo(after))
   }
 
-  /** Number of non-activity entries at or below `index`. */
+  /** The number of remembered entries up to `index` that are not published messages. */
   #othersUpTo(index: LogIndex): number {
     let low = 0
     let high = this.#others.length

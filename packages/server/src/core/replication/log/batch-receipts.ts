@@ -1,7 +1,8 @@
 /**
- * Confirms to each child that its batches are held here (HELD). If a client is waiting, the receipt is sent at once.
- * Otherwise it is piggybacked on the next LOG, which follows soon because it carries the batch itself; that saves the
- * child a frame and a turn. If no LOG follows, the receipt is sent alone.
+ * Confirms to each child that this server has a copy of the entries that the child has forwarded. If a client is
+ * waiting, this receipt is sent at once, as a HELD message. Otherwise it is piggybacked on the next LOG message, which
+ * follows as soon as those entries are sequenced; that saves the child a frame and a turn. If no LOG follows, the
+ * receipt is sent alone.
  */
 import type { LinkId, ServerMessageOf } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
@@ -19,16 +20,19 @@ export const receiptDelayMs = 20
 /** The progress of one child's numbered batches of entries: received, stored, and confirmed to the child. */
 interface Receipts {
   received: number
-  /** Highest batch submitted to the disk. */
+  /** The number of the child's last batch that was submitted to our disk. */
   storing: number
-  /** Highest batch stored. */
+  /** The number of the child's last batch that our disk has stored. */
   stored: number
   confirmed: number
   /** A client is waiting for the receipt. */
   isAwaited: boolean
-  /** When to send the receipt alone; undefined: none is pending. */
+  /**
+   * When to send the confirmation as a message of its own, if it could not be piggybacked by then. Undefined if none is
+   * pending.
+   */
   dueMs: number | undefined
-  /** The receipt became due while its batches were still being written to disk. */
+  /** A confirmation to the child became due while its batches were still being written to disk. */
   isLate: boolean
 }
 
@@ -41,7 +45,7 @@ export class BatchReceipts implements TreeListener {
 
   constructor(private readonly needs: BatchReceiptsNeeds) {}
 
-  /** A batch from this child has entered our queue. */
+  /** Records a batch of entries that this child has forwarded towards the root, so that it is confirmed once stored. */
   received(link: LinkId, { batch, confirm }: ServerMessageOf<'UP'>): void {
     let receipts = this.#byChild.get(link)
     if (receipts === undefined) {

@@ -1,6 +1,6 @@
 /**
- * Flow control for a child that joins. It reads its link as fast as the log arrives, and acknowledges only what its disk
- * has, so without a window a slow disk would fill its memory.
+ * Limits the unacknowledged log data sent to a child that is catching up. The child reads its socket as fast as data
+ * arrives, so without this limit a slow disk would fill its memory. It acknowledges only what it has stored.
  */
 import { bytesOf, countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { entryOverheadBytes } from './run-size.js'
@@ -21,7 +21,10 @@ export class CatchUpWindow {
   /** The unacknowledged frames, oldest first. */
   #frames: { readonly last: LogIndex; readonly bytes: number; readonly sentMs: number }[] = []
 
-  /** When the oldest unacknowledged frame times out, or undefined if the window is not full. */
+  /**
+   * While the limit on unacknowledged data is reached: when the oldest frame's acknowledgement times out. Otherwise
+   * undefined.
+   */
   get fullUntilMs(): number | undefined {
     const frames = this.#frames
     const isFull =

@@ -1,6 +1,7 @@
 /**
- * Chooses the clock that a root asks, and the timeout. One clock leads, and standbys redirect to it. A working clock
- * stays selected; a failing one is skipped until all others have been tried or one has answered.
+ * Chooses the clock server that a root sends its requests to, and their timeout. One clock server leads, and standbys
+ * redirect to it. A working one stays selected; a failing one is skipped until all others have been tried or one has
+ * answered.
  */
 import { isLoopbackHost, type ClockAddress, type ClockAddresses } from '@jwp/protocol'
 import { LatencySamples } from '../tree/latency-samples.js'
@@ -23,7 +24,7 @@ interface ClockLatency {
 export class ClockChoice {
   #known: ClockAddresses
   #current: ClockAddress
-  /** Clocks tried since the last grant, or since the last full round. */
+  /** The clock servers tried so far. Cleared when one grants a request, or when all have been tried. */
   readonly #tried = new Set<string>()
   readonly #latencies = new Map<string, ClockLatency>()
   /** Caches the latest lookup, since each request makes several. */

@@ -7,9 +7,9 @@ import type { LogProjection, Restart } from './log-projection.js'
 import type { Shared } from '../../base/shared.js'
 
 export class ClusterLevel implements LogProjection {
-  /** The level at the log's base. */
+  /** The feature level as of the last compacted log entry. */
   #base = 1
-  /** The increases since the base. */
+  /** The increases of the feature level in the entries that the log still holds. */
   #steps: (readonly [index: LogIndex, level: number])[] = []
   #highest = 1
 
@@ -32,7 +32,7 @@ export class ClusterLevel implements LogProjection {
     return this.#steps.findLast(([from]) => from <= index)?.[1] ?? this.#base
   }
 
-  /** A current or joining neighbour has a log of this level. */
+  /** Records that a log needs this feature level, such as the log of a current or joining neighbour. */
   saw(level: number): void {
     this.#highest = Math.max(this.#highest, level)
   }

@@ -7,7 +7,10 @@
  */
 import type { LogIndex } from '@jwp/protocol'
 
-/** A longer gap is not elapsed time: the machine or process stalled, or the monotonic clock jumped. */
+/**
+ * A longer gap between two samples does not count in full towards entry ages: the machine or process has stalled, or
+ * the monotonic clock has jumped.
+ */
 const longestGapMs = 10_000
 const maxMarks = 4_096
 
@@ -18,7 +21,7 @@ interface Mark {
 }
 
 export class EntryAges {
-  /** Ascending in both index and time. */
+  /** Samples of the log's last index over time, oldest first. */
   #marks: Mark[] = []
   #spacingMs = 0
   #seenMs: number | undefined

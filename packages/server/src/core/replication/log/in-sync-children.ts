@@ -1,6 +1,6 @@
 /**
  * Tracks the root's in-sync children: those that have acknowledged up to the commit index. What all of them have
- * acknowledged is committed. They are the root's heirs, in the order in which they caught up.
+ * acknowledged is committed. They may succeed the root, in the order in which they caught up.
  */
 import type { Ancestor, LinkId, LogIndex } from '@jwp/protocol'
 import type { MemberId } from '@jwp/protocol/internal'

@@ -1,4 +1,7 @@
-/** The log's retained runs, keyed by first index. Supports lookup, truncation and dropping at any index. */
+/**
+ * Log entries in memory, in batches keyed by their first index. Supports lookup, and removal from either end at any
+ * index.
+ */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import { isShort, joinedInLog, uniformFrom, uniformStart } from '@jwp/protocol/internal'
 
@@ -10,7 +13,7 @@ export class KeptRuns {
   /** The first `#dead` slots are dropped, and not yet reclaimed. */
   #runs: (LogRun | undefined)[] = []
   #firsts: LogIndex[] = []
-  /** `compact` has processed the slots before this one. */
+  /** The position in `#runs` up to which `compact` has joined small batches. */
   #compacted = 0
   #dead = 0
   #last: LogIndex
@@ -26,7 +29,7 @@ export class KeptRuns {
     return this.#runs.length === this.#dead
   }
 
-  /** Index of the last entry; the base if there is none. */
+  /** The index of the last entry or, if there is none, the index before the next one to be appended. */
   get last(): LogIndex {
     return this.#last
   }
@@ -83,8 +86,8 @@ export class KeptRuns {
   }
 
   /**
-   * The entries up to `index`, within its run, that share its publisher, topic and retain flag. The log must still hold
-   * that index.
+   * The entry at `index`, with those directly before it in its batch that have the same publisher, topic and retain
+   * flag. The log must still hold that index.
    */
   runUpTo(index: LogIndex): LogRun {
     const slot = this.#slotOf(index)
@@ -93,7 +96,7 @@ export class KeptRuns {
     return uniformFrom(run, uniformStart(run, k), k + 1)
   }
 
-  /** Removes the entries after `end`, and returns their runs, oldest first. */
+  /** Removes the entries after `end`, and returns them in batches, oldest first. */
   truncateTo(end: LogIndex): LogRun[] {
     const removed: LogRun[] = []
     while (this.#last > end) {
@@ -113,7 +116,7 @@ export class KeptRuns {
     return removed.reverse()
   }
 
-  /** Removes the entries up to `index`, and returns their runs, oldest first. */
+  /** Removes the entries up to `index`, and returns them in batches, oldest first. */
   dropTo(index: LogIndex): LogRun[] {
     const dropped: LogRun[] = []
     while (!this.isEmpty && this.#firsts[this.#dead]! <= index) {
@@ -139,8 +142,8 @@ export class KeptRuns {
   }
 
   /**
-   * The slot after the consecutive short runs of one epoch that start at `from`. It is at least `from + 1`, and at most
-   * `limit`.
+   * Finds the small batches of one epoch that can be joined, starting at position `from` of `#runs`. Returns the
+   * position after them: at least `from + 1`, and at most `limit`.
    */
   #endOfShort(from: number, limit: number): number {
     const first = this.#runs[from]!
@@ -155,7 +158,7 @@ export class KeptRuns {
     for (let slot = this.#near; slot < Math.min(this.#near + 2, length); slot++)
       if (slot >= this.#dead && this.#firsts[slot]! <= index && index <= this.#lastOf(slot))
         return (this.#near = slot)
-    // Readers mostly trail one another by a few runs, so try the recent ones first.
+    // Most lookups are near the end of the log, so narrow the search to the last few batches if possible.
     const recent = Math.max(this.#dead, length - recentRuns)
     let low = this.#firsts[recent]! <= index ? recent : this.#dead
     let high = length - 1

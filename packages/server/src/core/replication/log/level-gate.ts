@@ -32,7 +32,7 @@ export class LevelGate {
     return this.needs.options.limits.level !== 'keep' && level <= this.needs.supportedLevels.oldest
   }
 
-  /** Entries with this feature are refused until an operator raises the level. */
+  /** Whether entries with this feature are refused until an operator raises the cluster's feature level. */
   needsOperator(feature: Feature): boolean {
     const needed = levelOf(feature)
     return needed > this.needs.clusterLevel.now && !this.#risesOnNeedTo(needed)

@@ -28,21 +28,21 @@ export class LevelGuard implements TreeListener {
     this.#parent = { name: path[0]?.address.name ?? '', speaks: speaks ?? levels?.speaks ?? 1 }
   }
 
-  /** @returns whether the parent can read these runs; if not, we detach from it */
+  /** Whether the parent's software is new enough to read these entries. If not, this server detaches from it. */
   parentCanRead(runs: readonly EntryRun[]): boolean {
     const { clusterLevel, leaveParent, platform } = this.needs
     const { name, speaks } = this.#parent
     if (speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= speaks) return true
-    // These entries already have sequence numbers and cannot be withdrawn. Record the feature level that they need, so
-    // that this server next joins only a tree that can read them.
+    // The parent is too old to read these entries, but they already have sequence numbers and cannot be withdrawn.
+    // Record the feature level that they need, so that this server next joins only a tree that can read them.
     clusterLevel.saw(needed)
     leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
     return false
   }
 
-  /** @returns whether the child can read these runs; if not, it is dropped */
+  /** Whether the child's software is new enough to read these entries. If not, the child is disconnected. */
   lets(link: LinkId, runs: readonly LogRun[]): boolean {
     const { children, links, clusterLevel, platform } = this.needs
     const child = children.get(link)

@@ -11,7 +11,7 @@ export class LogCopy {
   #end: LogIndex
   #after: LogRun[]
 
-  /** @param after the entries that follow `to` */
+  /** @param after further entries to yield after the log range [`from`, `to`] */
   constructor(
     private readonly read: (index: LogIndex, to: LogIndex) => LogRun,
     from: LogIndex,
@@ -31,7 +31,7 @@ export class LogCopy {
     yield* this.#after
   }
 
-  /** Call before the log drops the entries up to `index`. */
+  /** Loads the unread entries up to `index` into memory. Call before the log compacts them. */
   keepUpTo(index: LogIndex): void {
     while (this.#next <= Math.min(index, this.#end)) {
       const run = this.read(this.#next, this.#end)
@@ -40,7 +40,7 @@ export class LogCopy {
     }
   }
 
-  /** Call before the log removes the entries after `end`. */
+  /** Loads the unread entries after `end` into memory. Call before the log truncates them. */
   keepAfter(end: LogIndex): void {
     const runs: LogRun[] = []
     for (let index = Math.max(end + 1, this.#next); index <= this.#end; index += runs.at(-1)!.count)

@@ -1,6 +1,6 @@
 /**
- * A component that holds log indexes, and must adjust them on truncation or snapshot install. Followers are called in
- * the order of one list.
+ * A local component that holds log indexes, and must adjust them when the log is truncated or replaced by a snapshot.
+ * These components are notified in a fixed order.
  */
 import type { LogIndex } from '@jwp/protocol'
 

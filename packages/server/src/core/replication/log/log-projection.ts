@@ -7,7 +7,7 @@ import type { StoredBase } from '../storage/store-change.js'
 
 /** Describes a restart of the log from the parent's snapshot or from our own disk. */
 export interface Restart {
-  /** The base of the new log, with its tables. */
+  /** The snapshot that the new log starts from, including its tables. */
   readonly base: StoredBase
   /** The old and the new log are identical up to this index. */
   readonly common: LogIndex
@@ -16,7 +16,7 @@ export interface Restart {
    * snapshot. Default: `common`.
    */
   readonly commonWithRoot?: LogIndex
-  /** Each publisher's last number among the entries that the old log had dropped. */
+  /** Each publisher's last sequence number in the compacted part of the old log. */
   readonly droppedBefore: StoredBase['marks']
 }
 
@@ -27,7 +27,7 @@ export interface LogProjection {
    * @param first the index of the first of them
    */
   applyActivities?(run: LogRun, first: LogIndex): void
-  /** Applies the next committed entry, which is not an activity. */
+  /** Applies the next committed entry. Published messages go to `applyActivities` instead. */
   apply?(entry: LogEntry, index: LogIndex): void
   /** Called after a batch of entries has been applied, when the projection may notify other components. */
   endApply?(): void
@@ -35,9 +35,9 @@ export interface LogProjection {
   truncateTo?(end: LogIndex, removed: readonly LogRun[]): void
   /** No entry up to `index` can be truncated any more, so their undo records can be discarded. */
   settle?(index: LogIndex): void
-  /** Replaces the projection's state with the new base. The log itself has not restarted yet. */
+  /** Replaces this component's state with that of a snapshot. The log itself has not been replaced yet. */
   restart?(restart: Restart): void
-  /** Called once the log and all projections have restarted from the new base. */
+  /** Called once the log and all state derived from it have been reset to a snapshot at `index`. */
   endRestart?(index: LogIndex): void
 }
 
@@ -53,7 +53,7 @@ export class LogProjections implements LogProjection {
     return (this.#list ??= this.ordered())
   }
 
-  /** Applies the next committed run, of any kind. */
+  /** Applies the next batch of committed entries, of any kind. */
   applyRun(run: LogRun, first: LogIndex): void {
     if (run.kind === 'activity') this.applyActivities(run, first)
     else for (let k = 0; k < run.count; k++) this.apply(run.entryAt(k), first + k)

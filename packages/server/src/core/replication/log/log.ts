@@ -1,11 +1,12 @@
 /**
- * This server's copy of the log: a prefix of some root's log, identified by its lineage. It is stored, sent and dropped
- * in runs, as received; uniform runs and individual entries are materialised only on demand. With a store, only the
- * tail is in memory, and any method that reads or removes entries may throw `LogUnreadable`.
+ * This server's copy of the log: a prefix of some root's log, identified by its lineage (its terms and their last
+ * indexes). Entries are stored, sent and compacted in the batches (runs) in which they arrived, and split up only on
+ * demand. With a store, only the newest are in memory, and any method that reads or removes entries may throw
+ * `LogUnreadable`.
  *
- * Invariant, checked on every append: each publisher's numbers are 1, 2, 3… without gaps, except those covered by a
- * `skip` entry. This gives FIFO order, deduplication and safe resending through any server. (Tracking only the highest
- * n would not: m2 could overtake a delayed m1, which would then be dropped despite being acknowledged.)
+ * Invariant, checked on every append: each publisher's sequence numbers are 1, 2, 3… without gaps, except those covered
+ * by a `skip` entry. This gives FIFO order, deduplication and safe resending through any server. If gaps were allowed,
+ * message 2 could overtake a delayed message 1, which would then be dropped as a duplicate despite being acknowledged.
  */
 import type {
   Epoch,
@@ -32,13 +33,13 @@ export { entryOverheadBytes } from './run-size.js'
 
 export class LogGap extends Error {}
 
-/** The state that summarises the dropped entries up to `index`: enough to continue the log. */
+/** The log's own part of a snapshot: what it must know of the compacted entries up to `index` in order to continue. */
 export interface LogBase {
   readonly index: LogIndex
   readonly lineage: Lineage
   readonly lastTimestamp: Timestamp
   readonly marks: readonly PublisherMark[]
-  /** Indexes of the most recent dropped non-activity entries, ascending. */
+  /** The indexes of the most recent compacted entries that are not published messages, ascending. */
   readonly others: readonly LogIndex[]
 }
 
@@ -49,7 +50,7 @@ export class Log {
   #lastTimestamp: Timestamp = 0
   #base: LogIndex = 0
   #baseTimestamp: Timestamp = 0
-  /** Publisher numbers as of the base, for snapshots. */
+  /** Each publisher's last sequence number among the compacted entries, for snapshots. */
   readonly #baseNumbers: PublisherNumbers
   #lineage: [Epoch, LogIndex][] = []
   readonly #lastNumbers: PublisherNumbers
@@ -165,7 +166,9 @@ export class Log {
     }
   }
 
-  /** The entries after the base up to `to` as they are at this moment, however late they are read. Must be closed. */
+  /**
+   * A point-in-time view of the log up to `to`, unaffected by later compaction or truncation. The caller must close it.
+   */
   copyUpTo(to: LogIndex): { readonly runs: Iterable<LogRun>; close(): void } {
     const coldEnd = Math.min(to, this.#runs.coldEnd)
     const tail = [...this.runsBetween(coldEnd + 1, to)]
@@ -179,7 +182,7 @@ export class Log {
     this.#runs.stored(index)
   }
 
-  /** Saves memory by joining the short runs up to this index, which are seldom read any more. */
+  /** Saves memory by joining small batches of entries up to this index, which are seldom read any more. */
   compact(upTo: LogIndex): void {
     this.#runs.compact(upTo)
   }
@@ -207,7 +210,10 @@ export class Log {
     return commonPrefix(this.#lineage, other)
   }
 
-  /** @throws LogGap if the run would leave a gap in a publisher's numbers, which means the sender's log is invalid */
+  /**
+   * @throws LogGap if these entries would leave a gap in a publisher's sequence numbers, which means that the sender's
+   * log is invalid
+   */
   append(run: LogRun): void {
     // Copy a small run that would keep a large frame in memory, such as a frame that carried copied history.
     const isSliver = run.bytes.buffer.byteLength > 4 * run.bytes.length + 16_384
@@ -234,7 +240,10 @@ export class Log {
     else this.#lineage.push([epoch, this.last])
   }
 
-  /** Appends a run that the store has, like all before it, and keeps no reference to its bytes. @throws LogGap */
+  /**
+   * Appends entries that are already on disk, as all earlier ones must be, without keeping them in memory. @throws
+   * LogGap
+   */
   appendStored(run: LogRun): void {
     this.#append(run)
     this.#runs.stored(this.last, 0)
@@ -242,7 +251,7 @@ export class Log {
 
   /**
    * Removes the entries after `end` and returns them, oldest first, in batches with one publisher, topic and retain
-   * flag each. Never truncates below the base.
+   * flag each. Entries that were already compacted are not affected.
    */
   truncateTo(end: LogIndex): LogRun[] {
     const keep = Math.max(end, this.#base)
@@ -264,7 +273,7 @@ export class Log {
     return removed
   }
 
-  /** Highest n of this publisher among the dropped entries. */
+  /** This publisher's highest sequence number among the compacted entries. */
   baseNumber(publisher: PublisherId): number {
     return this.#baseNumbers.of(publisher)
   }
@@ -297,17 +306,17 @@ export class Log {
     }
   }
 
-  /** Number of activities in (`after`, `upTo`], retained or not. */
+  /** The number of published messages in (`after`, `upTo`], including compacted ones. */
   activitiesBetween(after: LogIndex, upTo: LogIndex): number {
     return this.#activities.between(after, upTo)
   }
 
-  /** Indexes of non-activity entries in (`after`, `upTo`]. */
+  /** The indexes in (`after`, `upTo`] of entries that are not published messages. */
   othersBetween(after: LogIndex, upTo: LogIndex): LogIndex[] {
     return this.#activities.othersBetween(after, upTo)
   }
 
-  /** Discards the log and restarts from another baseline. */
+  /** Discards all entries, and continues from a snapshot's position. */
   restart(from: LogBase): void {
     for (const copy of this.#copies) copy.keepAfter(0)
     this.#bytes = 0
@@ -320,7 +329,7 @@ export class Log {
     this.#lastNumbers.restart(from.marks)
   }
 
-  /** The publishers whose numbers this run may change. */
+  /** The publishers whose last sequence numbers these entries may change. */
   publishersOf(run: LogRun): PublisherId[] {
     return this.#lastNumbers.changedBy(run)
   }
@@ -337,27 +346,33 @@ export class Log {
     return entry?.kind === 'skip' ? this.#lastNumbers.originOf(entry) : undefined
   }
 
-  /** The former numbers of the publishers that the retained `skip` or `expire` entry at `index` has changed. */
+  /**
+   * The sequence numbers that publishers had before the `skip` or `expire` entry at `index` changed them. The log must
+   * still hold that entry.
+   */
   numbersBefore(index: LogIndex): readonly PublisherMark[] {
     return this.#lastNumbers.before(index)
   }
 
-  /** Whether this `skip` entry only gives expired publishers their numbers back. */
+  /**
+   * Whether this `skip` entry only restores the sequence numbers of expired publishers, rather than declaring entries
+   * lost.
+   */
   isRestoring(skip: PendingEntry): boolean {
     return this.#lastNumbers.isRestoring(skip)
   }
 
-  /** The publishers and numbers in a `skip` or an `expire` entry. */
+  /** The [publisher, sequence number] pairs that a `skip` or `expire` entry lists. */
   marksOf(entry: PendingEntry): PublisherMark[] {
     return this.#lastNumbers.marksOf(entry)
   }
 
-  /** The publishers that a `keep` entry names. */
+  /** The idle publishers that a `keep` entry protects from expiry. */
   keepsOf(entry: PendingEntry): PublisherId[] {
     return this.#lastNumbers.keepsOf(entry)
   }
 
-  /** Iterates over each publisher's last number. */
+  /** Iterates over each publisher's last sequence number. */
   numbers(): Iterator<PublisherMark> {
     return this.#lastNumbers.each()
   }

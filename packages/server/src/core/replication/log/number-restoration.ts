@@ -54,7 +54,7 @@ export class NumberRestoration implements LogFollower {
     return expired.length > 0
   }
 
-  /** @param run the log's last run, of the kind `skip` or `expire` */
+  /** Call directly after these `skip` or `expire` entries have been appended to the log. */
   appended(run: LogRun): void {
     const { log, commit } = this.needs
     for (const [publisher, [, index]] of this.#unapplied)
@@ -75,7 +75,7 @@ export class NumberRestoration implements LogFollower {
     this.#unapplied.clear()
   }
 
-  /** The last number of an expired publisher, or 0 if the publisher is still in the log or is new. */
+  /** The last sequence number of an expired publisher, or 0 if the publisher has not expired or is new. */
   #expiredNumberOf(publisher: PublisherId): number {
     const { log, commit, host } = this.needs
     if (log.lastNumber(publisher) > 0) return 0

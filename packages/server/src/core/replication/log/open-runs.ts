@@ -2,7 +2,10 @@
 import type { EntryKind, EntryRun, PendingEntry, PublisherId } from '@jwp/protocol'
 import { RunBuilder } from '@jwp/protocol/internal'
 
-/** Shorter runs are concatenated: the copy is cheaper than an extra run at every server. */
+/**
+ * Batches smaller than this are concatenated, since copying them is cheaper than handling an extra batch at every
+ * server.
+ */
 const longRunBytes = 8_192
 
 export class OpenRuns {
@@ -37,7 +40,7 @@ export class OpenRuns {
     if (isLong) this.close()
   }
 
-  /** Ends the current run. @returns all runs so far */
+  /** Finishes the batch of entries that is being built. @returns all finished batches */
   close(): EntryRun[] {
     const run = this.#single ?? this.#builder?.pending()
     if (run !== undefined) this.#closed.push(run)

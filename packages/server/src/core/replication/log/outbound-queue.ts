@@ -2,7 +2,7 @@
  * Entries from this server and its subtree that have no log index yet. Each server on the path to the root keeps them
  * until they appear in its log, so a single crash loses nothing.
  *
- * Local publishes within a turn are coalesced into one run per publisher, which is mixed if their topics differ.
+ * Local publishes within a turn are joined into one batch per publisher, even if their topics differ.
  *
  * Invariant: no entry is in both the log and the queue.
  */
@@ -15,7 +15,7 @@ export class OutboundQueue {
   readonly #open = new Map<PublisherId, OpenRuns>()
   #openSize = 0
   #openBytes = 0
-  /** Local runs closed since the last `takePublished`. */
+  /** The finished batches of entries published at this server since the last `takePublished`. */
   #published: EntryRun[] = []
   /**
    * The number of messages published at this server since it started, including the server's own, such as dead letters.
@@ -48,14 +48,17 @@ export class OutboundQueue {
     return this.#runs.get(publisher, n)
   }
 
-  /** Enqueues a local publish. Returns false, and enqueues nothing, if any of its numbers is already queued. */
+  /**
+   * Enqueues entries published at this server. Returns false, and enqueues nothing, if any of their sequence numbers is
+   * already queued.
+   */
   publish(run: EntryRun): boolean {
     const open = this.#openFor(run.publisher, run.kind, run.firstN, run.count, run.byteLength)
     open?.addRun(run)
     return open !== undefined
   }
 
-  /** As `publish`, for one message that has no run yet. */
+  /** Like `publish`, for a single message rather than a batch. */
   publishMessage(
     publisher: PublisherId,
     n: number,
@@ -67,8 +70,8 @@ export class OutboundQueue {
   }
 
   /**
-   * Accounts for new entries, and returns the open runs to which the caller must add them. Returns undefined if one of
-   * their numbers is already queued.
+   * Counts new entries towards the queue's size, and returns the batch builder to which the caller must add them.
+   * Returns undefined if one of their sequence numbers is already queued.
    */
   #openFor(
     publisher: PublisherId,
@@ -99,7 +102,7 @@ export class OutboundQueue {
     return published
   }
 
-  /** Enqueues and returns the parts that are not already queued. */
+  /** Enqueues those of these entries that are not queued yet, and returns them. */
   add(run: EntryRun): EntryRun[] {
     this.#close(run.publisher)
     return this.#add(run)
@@ -111,7 +114,7 @@ export class OutboundQueue {
     return added
   }
 
-  /** Enqueues these runs in place of any entries with their numbers. */
+  /** Enqueues these entries, replacing any queued ones with the same publisher and sequence number. */
   replace(runs: readonly EntryRun[]): void {
     for (const run of runs) {
       this.take(run.publisher, run.firstN, run.count)
@@ -133,19 +136,22 @@ export class OutboundQueue {
     return taken
   }
 
-  /** Up to `most` entries of one run, starting at `n`; undefined if `n` is not queued. */
+  /**
+   * Up to `most` of the publisher's queued entries from sequence number `n` on, all from one batch. Undefined if `n` is
+   * not queued.
+   */
   runFrom(publisher: PublisherId, n: number, most: number): EntryRun | undefined {
     this.#close(publisher)
     return this.#runs.runFrom(publisher, n, most)
   }
 
-  /** The end of the contiguous range that starts at `n`; `n - 1` if `n` is not queued. */
+  /** The last of the publisher's consecutive queued sequence numbers from `n` on, or `n - 1` if `n` is not queued. */
   lastFrom(publisher: PublisherId, n: number): number {
     this.#close(publisher)
     return this.#runs.lastFrom(publisher, n)
   }
 
-  /** This publisher's lowest queued number. */
+  /** This publisher's lowest queued sequence number. */
   lowest(publisher: PublisherId): number | undefined {
     this.#close(publisher)
     return this.#runs.lowest(publisher)
@@ -161,7 +167,7 @@ export class OutboundQueue {
     return this.#runs.publishers()
   }
 
-  /** All runs, ascending for each publisher. */
+  /** All queued entries in batches, ordered by sequence number for each publisher. */
   all(): EntryRun[] {
     this.#closeAll()
     return this.#runs.all()
@@ -172,7 +178,7 @@ export class OutboundQueue {
     for (const publisher of [...this.#open.keys()]) this.#close(publisher)
   }
 
-  /** Coalesces a publisher's open runs and moves them into the table. */
+  /** Finishes batching the publisher's newly published entries, and adds them to the queue. */
   #close(publisher: PublisherId): void {
     const open = this.#open.get(publisher)
     if (open === undefined) return

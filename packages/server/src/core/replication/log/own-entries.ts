@@ -30,7 +30,10 @@ type Message = Pick<PendingEntry, 'body' | 'retain' | 'topic'>
 export type WhenApplied = (index: LogIndex) => void
 
 export interface OwnEntriesNeeds extends Pick<TreeParts, 'log' | 'platform' | 'random' | 'self'> {
-  /** Enqueues a run. Returns false, with no effect, if any of its numbers is taken. */
+  /**
+   * Queues a batch of entries for the log. Returns false, with no effect, if any of their sequence numbers is already
+   * used.
+   */
   readonly publish: (run: EntryRun) => boolean
   /** Like `publish`, for a single message. */
   readonly publishMessage: (publisher: PublisherId, n: number, message: Message) => boolean
@@ -79,7 +82,7 @@ export class OwnEntries implements LogProjection {
     return this.#lastMessageN !== this.#count || this.#lastTopic === topic
   }
 
-  /** Publishes a batch of activities. @param topics must cover all lines */
+  /** Publishes a batch of messages. @param topics must give a topic for every message */
   publishLines(lines: FinishedLines, topics: readonly TopicStretch[]): void {
     const { self, publish } = this.needs
     for (const run of runsOfLines(self.publisher, this.#count + 1, lines, topics))
@@ -131,7 +134,10 @@ export class OwnEntries implements LogProjection {
     }
   }
 
-  /** Skips numbers that another process used under this server's id, so that the entry is not lost as a duplicate. */
+  /**
+   * Publishes the entry under this server's next free sequence number. Numbers that another process has used under the
+   * same server id are skipped, or the entry would be dropped as a duplicate.
+   */
   #publish(entry: Omit<PendingEntry, 'publisher' | 'n'>): number {
     const { self, publish } = this.needs
     let n = ++this.#count

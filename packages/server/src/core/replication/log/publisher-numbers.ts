@@ -1,6 +1,7 @@
 /**
- * Each publisher's highest number in a log prefix. Most entries increment their publisher's number; `skip` advances
- * other publishers' numbers, and `expire` removes them. Every step can be undone.
+ * Each publisher's highest sequence number in a prefix of the log. Most entries increment their own publisher's number.
+ * A `skip` entry advances other publishers' numbers past lost entries, and an `expire` entry forgets idle publishers.
+ * Every change can be undone.
  */
 import type {
   EntryRun,
@@ -99,7 +100,7 @@ export class PublisherNumbers {
     if (publisher !== noPublisher) this.#set(publisher, firstN - 1)
   }
 
-  /** Entries up to `index` will never be truncated. */
+  /** Discards the undo records for entries up to `index`, which will never be truncated. */
   settle(index: LogIndex): void {
     for (const at of this.#before.keys()) if (at <= index) this.#before.delete(at)
   }
@@ -110,7 +111,7 @@ export class PublisherNumbers {
     for (const [publisher, n] of marks) this.#numbers.set(publisher, n)
   }
 
-  /** The former numbers of the publishers that the `skip` or `expire` entry at `index` has changed. */
+  /** The sequence numbers that publishers had before the `skip` or `expire` entry at `index` changed them. */
   before(index: LogIndex): readonly PublisherMark[] {
     return this.#before.get(index) ?? []
   }
@@ -129,7 +130,7 @@ export class PublisherNumbers {
     })
   }
 
-  /** The publishers whose numbers this run may change. */
+  /** The publishers whose last sequence numbers these entries may change. */
   changedBy(run: LogRun): PublisherId[] {
     const publishers: PublisherId[] = []
     for (let k = 0; k < run.count && run.publisher !== noPublisher; k = publisherEnd(run, k))
@@ -139,7 +140,7 @@ export class PublisherNumbers {
     return publishers
   }
 
-  /** The publishers and numbers in a `skip` or an `expire` entry. */
+  /** The [publisher, sequence number] pairs that a `skip` or `expire` entry lists. */
   marksOf(entry: PendingEntry): PublisherMark[] {
     return this.#listOf(entry).filter(isMark)
   }
@@ -151,7 +152,7 @@ export class PublisherNumbers {
     return this.#listOf(entry).find(isBranch)
   }
 
-  /** The publishers that a `keep` entry names. */
+  /** The idle publishers that a `keep` entry protects from expiry. */
   keepsOf(entry: PendingEntry): PublisherId[] {
     return this.#listOf(entry).filter((name) => typeof name === 'string') as PublisherId[]
   }
@@ -166,7 +167,10 @@ export class PublisherNumbers {
     }
   }
 
-  /** Removes the publishers that have not published since the entry was created. */
+  /**
+   * Applies an `expire` entry: forgets the publishers that it lists, except any that have published again since it was
+   * created.
+   */
   #expire(entry: LogEntry, index: LogIndex): void {
     const before = this.marksOf(entry).filter(([publisher, n]) => this.of(publisher) === n)
     for (const [publisher] of before) this.#numbers.delete(publisher)
@@ -189,14 +193,18 @@ export class PublisherNumbers {
   }
 }
 
-/** Whether entries of this kind change other publishers' numbers. Each such entry is stored as a run of its own. */
+/**
+ * Whether entries of this kind change other publishers' sequence numbers. Each such entry is stored as a batch of its
+ * own.
+ */
 export function makesNumbersJump({ kind }: EntryRun): boolean {
   return kind === 'skip' || kind === 'expire'
 }
 
 function isBranch(value: unknown): value is DroppedBranch {
   const { after, lineage } = (value ?? {}) as Partial<Record<keyof DroppedBranch, unknown>>
-  // A lineage item is a [string, number] pair, like a publisher mark.
+  // `isMark` also validates a lineage's [epoch, index] pairs, which have the same shape as [publisher, sequence
+  // number].
   return Number.isSafeInteger(after) && Array.isArray(lineage) && lineage.every(isMark)
 }
 

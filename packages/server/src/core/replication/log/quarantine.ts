@@ -20,9 +20,9 @@ import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { TreeParts } from '../parts.js'
 
 /**
- * A placeholder in the outbound queue records the quarantine, so that it is stored with the entries that it holds back
- * and survives a restart. It never enters the log, because its sequence number is 2 and no number 1 exists. Its body is
- * the first term of the cluster's log.
+ * This placeholder in the outbound queue records that the queued entries await the joined cluster's ACL check. It is
+ * stored with them, and so survives a restart. It never enters the log, because its sequence number is 2 and no number
+ * 1 exists. Its body is the first term of the cluster's log.
  */
 const mark = { publisher: asPublisherId('quarantine'), n: 2, kind: 'barrier' } as const
 const empty = new Uint8Array(0)
@@ -39,7 +39,9 @@ export class Quarantine implements TreeListener {
    * progress.
    */
   #cluster: Epoch | undefined
-  /** The root's log when we attached. Undefined: we have no parent. */
+  /**
+   * The terms and length of the root's log when we attached, which we must catch up with. Undefined without a parent.
+   */
   #awaited: Lineage | undefined
   #hasStartedEmpty = false
 
@@ -62,7 +64,10 @@ export class Quarantine implements TreeListener {
     this.#hasStartedEmpty = log.last === 0
   }
 
-  /** Begins a quarantine if the new parent's log is unrelated to ours. Must run before our log is truncated. */
+  /**
+   * If the new parent's log shares no history with ours, holds back our queued entries until they can be checked
+   * against its cluster's ACLs. Must run before our log is truncated.
+   */
   parentFound({ answer }: ParentFound): void {
     const { queue, platform, children, host } = this.needs
     this.#awaited = answer.rootLineage
@@ -80,10 +85,10 @@ export class Quarantine implements TreeListener {
   }
 
   /**
-   * Ends the quarantine early, since a root has no parent to catch up from. If our log is still unrelated to the
-   * cluster's, the queued entries pass for now, and are checked when the two logs merge. If it is already a prefix of
-   * the cluster's, no later check would happen. We then know only some of the ACLs, so all doubtful entries are
-   * rejected.
+   * Stops holding back our queued entries, since a root has no parent from which to learn the joined cluster's ACLs. If
+   * our log is still unrelated to that cluster's, the entries pass for now, and are checked when the two logs merge. If
+   * it is already a prefix of the cluster's, no later check would happen. We then know only some of the ACLs, so all
+   * doubtful entries are rejected.
    */
   becameRoot(): void {
     if (this.isOn) this.#end(this.needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')

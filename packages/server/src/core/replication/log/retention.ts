@@ -9,7 +9,7 @@ import type { LogParts } from './parts.js'
 
 /** Retention lasts minutes, so checking once a second is enough. */
 const dropEveryMs = 1_000
-/** Used while the log exceeds its size limit, to free memory quickly. */
+/** The compaction interval while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
 /** Limits the bytes dropped per turn, since dropped entries must be archived. */
 const stepBytes = 524_288
@@ -49,7 +49,7 @@ export class Retention implements LogFollower {
     this.#ages.truncateTo(-1)
   }
 
-  /** Entries that could be dropped wait for the archiver. */
+  /** Whether more entries are due for compaction than could be archived so far. */
   get isBehind(): boolean {
     return this.#hasMore
   }
@@ -108,7 +108,10 @@ export class Retention implements LogFollower {
     projections.settle(log.base)
   }
 
-  /** The last index that every server has and that exceeds the age or size limit, within one step. */
+  /**
+   * How far to compact the log next. Only entries that every server has and that exceed an age or size limit qualify,
+   * and the bytes per call are capped.
+   */
   #nextStep({ oldUpTo, oldInBacklogUpTo }: OldEntries): { upTo: LogIndex; isAll: boolean } {
     const { log, options } = this.needs
     const droppable = Math.min(this.#droppableUpTo(), this.needs.host.tables.droppableUpTo())

@@ -47,7 +47,7 @@ interface ClockRequest {
   readonly isBackoff: boolean
 }
 
-/** Entries of one publisher, from `n` on. */
+/** A range of one publisher's sequence numbers, from `n` on, whose entries are ready to be appended to the log. */
 interface ReadyNumbers {
   readonly publisher: PublisherId
   n: number
@@ -66,7 +66,7 @@ export type ClockAnswer =
       readonly type: 'clock-refused'
       readonly nonce: number
       readonly info: string
-      /** The clock itself has refused, so it is running. */
+      /** True if the refusal came from a clock server, which shows that one is running. */
       readonly isAnswer?: boolean
     }
   /** The clock server is a standby; `leader` is the leader that it knows of. */
@@ -90,9 +90,11 @@ export class Sequencer implements TreeListener {
   #ready: ReadyNumbers[] = []
   /** Total number of entries in `#ready`. */
   #readyCount = 0
-  /** Each publisher's highest ready number; exceeds its number in the log only while it has ready entries. */
+  /** For each publisher with entries in `#ready`, the highest of their sequence numbers. */
   readonly #readyNumbers = new Map<PublisherId, number>()
-  /** Short runs that have their timestamps, and enter the log together before `#append` returns. */
+  /**
+   * Small batches that have got their timestamps, buffered to be appended to the log together before `#append` returns.
+   */
   #short: LogRun[] = []
   #request: ClockRequest | undefined
   readonly #reserve = new TimestampReserve()
@@ -100,7 +102,10 @@ export class Sequencer implements TreeListener {
   #clockAnswers = true
   /** The reasons reported during the current clock outage. */
   readonly #lossesReported = new Set<string>()
-  /** The latest answer without usable timestamps, until a grant or until that clock stops answering. */
+  /**
+   * The latest answer from a clock server that gave no usable timestamps. Cleared when timestamps are granted, or that
+   * server stops answering.
+   */
   #refusal: { readonly clock: ClockAddress; readonly info: string } | undefined
 
   constructor(private readonly needs: SequencerNeeds) {}
@@ -113,7 +118,7 @@ export class Sequencer implements TreeListener {
     return this.#clockAnswers ? 'clock' : 'hybrid'
   }
 
-  /** Why this root uses hybrid time although a clock is running. */
+  /** Why this root generates timestamps itself although a clock server is running. */
   get refusal(): string | undefined {
     return this.needs.role.isRoot && !this.#clockAnswers ? this.#refusal?.info : undefined
   }
@@ -142,7 +147,10 @@ export class Sequencer implements TreeListener {
     this.#lossesReported.clear()
   }
 
-  /** Entries of this publisher came into the queue. */
+  /**
+   * Call when entries of this publisher have been queued. Those that continue its sequence numbers without a gap become
+   * ready to be appended.
+   */
   arrived(publisher: PublisherId): void {
     const { queue, log } = this.needs
     const n = (this.#readyNumbers.get(publisher) ?? log.lastNumber(publisher)) + 1
@@ -166,7 +174,10 @@ export class Sequencer implements TreeListener {
     return role.isRoot && !this.#clockAnswers && this.#readyCount > 0 && !persistence.isBehind
   }
 
-  /** End of a turn: stamps ready entries from the reserve, and asks the clock for the rest plus a prefetch. */
+  /**
+   * At the end of a turn, appends the ready entries using prefetched timestamps. Asks the clock server for any that are
+   * still needed, plus some in advance.
+   */
   order(): void {
     const { role, persistence, time, log } = this.needs
     // A lagging disk pauses sequencing, and the growing queues backpressure the publishers.
@@ -288,7 +299,9 @@ export class Sequencer implements TreeListener {
     outbox.push(clocks.isSilent ? { ...request, anew: true } : request)
   }
 
-  /** Tries another clock. While entries are waiting for it, the original deadline still applies. */
+  /**
+   * Tries another clock server. While entries are waiting for timestamps, the first request's deadline still applies.
+   */
   #askAnother(info: string, leader: ClockAddress | undefined): void {
     const { asked, deadlineMs } = this.#request!
     if (this.needs.clocks.pass(leader)) this.#ask(asked, this.#clockAnswers ? deadlineMs : undefined)
@@ -308,7 +321,10 @@ export class Sequencer implements TreeListener {
     this.#stampHybrid()
   }
 
-  /** Each distinct reason is reported: a slow clock may turn out to have an incompatible version. */
+  /**
+   * Reports why the clock server is unusable, once per distinct reason: one that first times out may turn out to have
+   * an incompatible version.
+   */
   #reportLost(info: string): void {
     if (this.#lossesReported.has(info) || this.#lossesReported.size >= maxLossesReported) return
     this.#lossesReported.add(info)
@@ -358,8 +374,8 @@ export class Sequencer implements TreeListener {
   }
 
   /**
-   * Whether this `skip` entry must wait. It is ordered after its publishers' ready entries, or it would declare entries
-   * lost that still exist.
+   * Whether this `skip` entry, which declares some publishers' entries lost, must wait. Any entries of theirs that are
+   * ready go first, or they would be declared lost too.
    */
   #mustWait(skip: EntryRun): boolean {
     const marks = this.needs.log.marksOf(skip.pendingAt(0))

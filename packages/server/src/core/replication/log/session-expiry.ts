@@ -39,8 +39,8 @@ interface LastSeen {
   /** When the publisher was last active, in log time. */
   timestamp: Timestamp
   /**
-   * The same moment in local time. Both times must have expired, so that a jump in one clock cannot expire all
-   * sessions.
+   * When the publisher was last active, by the monotonic clock. It expires only if both clocks agree, so that a jump in
+   * one cannot expire all sessions.
    */
   atMs: number
 }
@@ -137,8 +137,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
       const seen = this.#lastSeen(publisher)
       if (time.nowMs - seen.atMs < lifetimeMs / 3) continue
       silent.push(publisher)
-      // Count the publisher as active now, so that it is not renewed again for another third of the lifetime, even if
-      // the `keep` entry has not been logged.
+      // Count the publisher as active now, so that its session is not renewed again for a third of its lifetime, even
+      // if this renewal is slow to be logged.
       seen.atMs = time.nowMs
     }
     for (let from = 0; from < silent.length; from += maxPerEntry)

@@ -32,7 +32,7 @@ export class SnapshotInstall implements TreeListener {
   #intake: SnapshotIntake
   /** Our retained log begins after its common prefix with the root's log, so the parent must send a snapshot. */
   #isDue = false
-  /** The parent has begun to send its log, so it may no longer send a snapshot. */
+  /** The parent has begun to send its log, so a snapshot from it would be a protocol error. */
   #hasLogBegun = false
   #common: LogIndex = 0
 
@@ -69,7 +69,7 @@ export class SnapshotInstall implements TreeListener {
     this.#intake = this.#newIntake()
   }
 
-  /** @throws RangeError when a snapshot has to come first */
+  /** Call when log entries arrive from the parent. @throws RangeError if a snapshot had to come first */
   logBegins(): void {
     if (this.isWaiting) throw new RangeError('LOG comes where a SNAPSHOT is due')
     this.#hasLogBegun = true

@@ -18,7 +18,7 @@ export class StabilityDemand implements LogFollower {
     return this.#upTo
   }
 
-  /** A client is waiting for entries that are on their way to the root. */
+  /** Records that a client awaits an `everywhere` acknowledgement for entries that the root has not sequenced yet. */
   ask(): void {
     this.#isPending = true
   }

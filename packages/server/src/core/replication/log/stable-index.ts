@@ -23,7 +23,7 @@ export class StableIndex implements TreeListener, LogFollower {
 
   constructor(private readonly needs: StableIndexNeeds) {}
 
-  /** The stable index. It may decrease when a new server attaches. */
+  /** The log index that every server in the tree has applied. It may decrease when a new server attaches. */
   get index(): LogIndex {
     return this.#index
   }
@@ -46,7 +46,7 @@ export class StableIndex implements TreeListener, LogFollower {
   }
 
   restartAt(): void {
-    // Nothing to do: the parent sends the new stable index.
+    // Nothing to do: after a snapshot, the parent reports how far all servers have applied the log.
   }
 
   reported(link: LinkId, applied: LogIndex): void {

@@ -1,6 +1,6 @@
 /**
- * The log's retained runs: the tail in memory, and older ones in a store, if there is one. Every operation reads before
- * it changes anything, so a failed read leaves the log intact.
+ * Holds the log's entries: the newest in memory, and older ones in a store, if there is one. Every operation reads
+ * before it changes anything, so a failed read leaves the log intact.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import { defaultLogCache, type LogCacheLimits, type LogStore } from '../storage/log-store.js'
@@ -38,7 +38,10 @@ export class TieredRuns {
     this.#tailBytes += sizeOfRun(run)
   }
 
-  /** The store has the entries up to `index`. Evicts those that exceed the tail's limit. */
+  /**
+   * Records that the entries up to `index` are on disk, and evicts the oldest of them from memory until `maxTailBytes`
+   * is met.
+   */
   stored(index: LogIndex, maxTailBytes = this.#maxTailBytes): void {
     this.#storedEnd = Math.max(this.#storedEnd, index)
     while (this.#tailBytes > maxTailBytes && this.#coldEnd < this.#storedEnd)
@@ -67,7 +70,7 @@ export class TieredRuns {
     return run.slice(Math.max(0, run.count - (index - this.#base)))
   }
 
-  /** Removes the entries after `end`, and returns their runs, oldest first. */
+  /** Removes the entries after `end`, and returns them in batches, oldest first. */
   truncateTo(end: LogIndex): LogRun[] {
     const cold = this.#between(end + 1, this.#coldEnd)
     const removed = this.#tail.truncateTo(Math.max(end, this.#coldEnd))
@@ -77,7 +80,7 @@ export class TieredRuns {
     return cold.concat(removed)
   }
 
-  /** Removes the entries up to `index`, and returns their runs, oldest first. */
+  /** Removes the entries up to `index`, and returns them in batches, oldest first. */
   dropTo(index: LogIndex): LogRun[] {
     const cold = this.#between(this.#base + 1, Math.min(index, this.#coldEnd))
     this.#base = Math.max(this.#base, index)

@@ -24,7 +24,10 @@ export class TimestampReserve {
     return this.#count === 0 ? 0 : this.#start + this.#count - 1
   }
 
-  /** @returns how many timestamps to prefetch beyond those for the `ready` entries; 0 if the reserve suffices */
+  /**
+   * How many extra timestamps to request from the clock server, beyond those for the `ready` entries. Returns 0 if
+   * traffic is light, or enough prefetched ones remain.
+   */
   wanted(ready: number, nowMs: number): number {
     const isBusy = nowMs < this.#busyUntilMs
     this.#busyUntilMs = nowMs + reserveMs
@@ -43,7 +46,7 @@ export class TimestampReserve {
     return [start, count]
   }
 
-  /** Replaces the reserve with a newer grant. */
+  /** Replaces the prefetched timestamps with a range that the clock server has just granted. */
   put(start: Timestamp, count: number, nowMs: number): void {
     this.#start = start
     this.#count = count

@@ -19,7 +19,7 @@ export class Truncation implements TreeListener {
     this.truncateTo(common)
   }
 
-  /** Removes the entries after `end`; they become pending again. Returns them, oldest first. */
+  /** Removes the entries after `end`, and queues them to be logged again. Returns them, oldest first. */
   truncateTo(end: LogIndex): EntryRun[] {
     const { log, commit, followers, projections, outbox } = this.needs
     if (end >= log.last) return []
@@ -60,8 +60,8 @@ export class Truncation implements TreeListener {
    * @param by the log entries with the same sequence numbers
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
-    // If the new log has no-ops under these numbers, the client has withdrawn the messages. It does not rely on their
-    // delivery, so they do not count as lost (decision 0034).
+    // If the new log has no-ops under these sequence numbers, the client has withdrawn the messages. It does not rely
+    // on their delivery, so they do not count as lost (decision 0034).
     if (by.kind === 'barrier') return 0
     let count = 0
     // The reverse case is no loss either: our log had the no-op, and the new log has the withdrawn message.

@@ -18,7 +18,10 @@ import type { LevelGuard } from './level-guard.js'
 import type { Sequencer } from './sequencer.js'
 import type { TreeParts } from '../parts.js'
 
-/** An unconfirmed batch, with the number ranges of local publishers in it. */
+/**
+ * A batch of entries that the parent has not confirmed yet. `own` has the sequence numbers of those that were published
+ * at this server.
+ */
 interface SentBatch {
   readonly batch: number
   readonly own: readonly NumberRange[]
@@ -32,7 +35,7 @@ export interface UplinkNeeds extends TreeParts {
 }
 
 export class Uplink implements TreeListener {
-  /** What came in this turn and has not been sent to the parent. */
+  /** The entries that have yet to be forwarded to the parent. */
   #fresh: EntryRun[] = []
   #nextBatch = 1
   #unconfirmed: SentBatch[] = []
@@ -57,7 +60,7 @@ export class Uplink implements TreeListener {
     return true
   }
 
-  /** As `publish`, for one message that has no run yet. */
+  /** Like `publish`, for a single message rather than a batch. */
   publishMessage(
     publisher: PublisherId,
     n: number,
@@ -94,12 +97,12 @@ export class Uplink implements TreeListener {
     receipts.received(link, message)
   }
 
-  /** A client is waiting for the parent to hold its entries. */
+  /** Asks the parent to confirm the next batch at once, because a client's acknowledgement depends on it. */
   awaitHeld(): void {
     this.#isHeldAwaited = true
   }
 
-  /** The parent holds our batches up to this one. */
+  /** Handles the parent's confirmation that it has a copy of our forwarded batches up to this number. */
   held(batch: number): void {
     while (this.#unconfirmed.length > 0 && this.#unconfirmed[0]!.batch <= batch) {
       const { own } = this.#unconfirmed.shift()!
@@ -124,7 +127,8 @@ export class Uplink implements TreeListener {
   parentFound(): void {
     this.parentLost()
     this.#fresh = this.needs.queue.all()
-    // The whole queue is resent, and a client may be waiting for any of it.
+    // All queued entries are resent, so discard the list of newly published ones. Ask for a prompt confirmation, since
+    // a client may be waiting for any entry.
     this.needs.queue.takePublished()
     this.#isHeldAwaited = true
   }
@@ -139,7 +143,10 @@ export class Uplink implements TreeListener {
     this.#nextBatch = 1
   }
 
-  /** End of a turn: sends UP to the parent and due receipts to the children. */
+  /**
+   * At the end of a turn, forwards new entries to the parent, and confirms to the children the batches received from
+   * them.
+   */
   flush(): void {
     this.#sendUp()
     this.needs.receipts.flush()

@@ -20,7 +20,10 @@ const jumpThresholdMs = 10_000
 export interface Times {
   /** The wall clock, in Unix milliseconds. */
   readonly machineMs: number
-  /** Log time, extrapolated by the monotonic clock; undefined: not observed yet. */
+  /**
+   * The current time according to the log's timestamps, extrapolated by the monotonic clock. Undefined until it has
+   * been observed.
+   */
   readonly logMs: number | undefined
 }
 
@@ -35,7 +38,10 @@ export class WallClock {
   #hybridMs = 0
   /** The offset of log time from `time.nowMs`, as last observed. */
   #logMs: number | undefined
-  /** One of our entries in flight; its timestamp will reveal the log time. */
+  /**
+   * An entry of this server that is on its way to the root. The timestamp that it gets shows the cluster's current
+   * time.
+   */
   #probe: { readonly n: number; readonly sentMs: number } | undefined
   #isSkewReported = false
 
@@ -60,9 +66,9 @@ export class WallClock {
     this.#machineMs = unixMs - this.needs.time.nowMs
     const byMs = this.#machineMs - before
     if (byMs > 0) {
-      // The wall clock has jumped forward. If it was behind hybrid time, the jump may be a correction, so advance
-      // hybrid time no further than the new reading. Otherwise assume that the machine was suspended, and advance by
-      // the whole jump.
+      // The wall clock has jumped forward. If it was behind hybrid time (the fallback for timestamps without a clock
+      // server), the jump may be a correction, so advance hybrid time no further than the new reading. Otherwise assume
+      // that the machine was suspended, and advance by the whole jump.
       if (this.#hybridMs > before) this.#hybridMs = Math.max(this.#hybridMs, this.#machineMs)
       else this.#hybridMs += byMs
     }
@@ -88,7 +94,8 @@ export class WallClock {
   published(publisher: PublisherId, n: number): void {
     const { self, time } = this.needs
     if (publisher !== self.publisher) return
-    // A probe this old is too imprecise to use.
+    // The log's current time is estimated from the timestamp that one of our entries gets. If that entry has been in
+    // flight for too long, the estimate would be imprecise, so use this one instead.
     const isLate = this.#probe !== undefined && time.nowMs - this.#probe.sentMs > skewResetMs
     if (this.#probe === undefined || isLate) this.#probe = { n, sentMs: time.nowMs }
   }
@@ -106,7 +113,10 @@ export class WallClock {
     this.#noLessThan(run.lastTimestamp)
   }
 
-  /** The probe was sequenced with this timestamp, at some time between its sending and its return. */
+  /**
+   * Updates the estimate of the cluster's time from the timestamp of our entry `#probe`, which was assigned between its
+   * sending and now.
+   */
   #answered(timestamp: Timestamp): void {
     const { nowMs } = this.needs.time
     const unixMs = unixMsOfTimestamp(timestamp)

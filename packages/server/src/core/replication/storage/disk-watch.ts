@@ -4,7 +4,10 @@
  */
 import type { LogParts } from '../log/parts.js'
 
-/** The timeout runs in steps, so that a pause of this process counts as one step at most. */
+/**
+ * The disk timeout is measured as this many consecutive timers, so that a pause of this process uses up at most one of
+ * them.
+ */
 const steps = 4
 
 export interface DiskWatchNeeds extends Pick<
@@ -15,7 +18,10 @@ export interface DiskWatchNeeds extends Pick<
 }
 
 export class DiskWatch {
-  /** The wait for the disk that is being timed, and the end of its last step. */
+  /**
+   * When the current wait for the disk began, how many parts of its timeout have elapsed, and when the last of them
+   * did.
+   */
   #wait = { sinceMs: -Infinity, steps: 0, stepMs: 0 }
   /** A stall ends after a whole timeout without a slow write, so that a disk near the limit does not flap. */
   #recoversAtMs = 0

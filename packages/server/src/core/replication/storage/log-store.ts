@@ -11,7 +11,7 @@ export interface StoredBlock {
 }
 
 export interface LogStore {
-  /** The index after the base. */
+  /** The index of the oldest entry that has not been compacted. */
   readonly first: LogIndex
   /** `first - 1` if the store is empty. */
   readonly last: LogIndex
@@ -24,7 +24,7 @@ export interface LogStore {
    * @throws Error if the entry is missing or damaged
    */
   read(index: LogIndex, isSparse?: boolean): StoredBlock
-  /** All entries in order, for start-up. A run's bodies are valid only until the next run is taken. */
+  /** All entries in order, for start-up. A batch's bodies are valid only until the next batch is taken. */
   scan(): Iterable<LogRun>
   /** A hint that a sequential reader has reached `index`. */
   prefetch?(index: LogIndex): void
@@ -32,9 +32,12 @@ export interface LogStore {
 
 /** Memory for a log that has a store, in bytes as the log counts them. */
 export interface LogCacheLimits {
-  /** Memory for the newest entries. Entries that the store lacks stay in memory regardless. */
+  /** The memory limit for the newest log entries. Entries that are not on disk yet stay in memory even beyond it. */
   readonly tailBytes: number
-  /** Recently read blocks. Must exceed one retention step, which reads its entries more than once. */
+  /**
+   * The size of the cache of blocks read from disk. It must exceed the bytes compacted at once, since compaction reads
+   * its entries more than once.
+   */
   readonly coldBytes: number
 }
 

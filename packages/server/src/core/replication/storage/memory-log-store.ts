@@ -56,7 +56,8 @@ export class MemoryLogStore implements LogStore {
     this.#changeNumber = number
     if (restart !== undefined) this.#restart(restart.index)
     if (cutTo !== undefined) this.#runs.truncateTo(Math.max(cutTo, this.#base))
-    // Entries that were dropped before they could be written leave a gap, which the new base covers.
+    // Entries that were compacted before they could be written leave a gap. The stored snapshot covers them, so restart
+    // the log after the gap.
     if (append !== undefined && append.from > this.last + 1) this.#restart(append.from - 1)
     for (const run of append?.runs ?? []) this.#runs.append(run)
     if (drop === undefined) return

@@ -40,7 +40,7 @@ const commitWriteDelayMs = 500
 interface ChangeInFlight {
   readonly number: number
   readonly bytes: number
-  /** The log ended here when the change was made, or was truncated to here since. */
+  /** The log's last index when this write was issued, lowered if the log has been truncated since. */
   last: LogIndex
 }
 
@@ -196,7 +196,7 @@ export class Persistence implements LogFollower {
   }
 
   restartAt(): void {
-    // Nothing to do: `restarted` records a snapshot, and a base restored from disk need not be written again.
+    // Nothing to do: `restarted` stores a snapshot from the parent, and one loaded from disk need not be written again.
   }
 
   /** The log began anew from a snapshot. */
@@ -213,7 +213,7 @@ export class Persistence implements LogFollower {
     this.#awaitingCheckpoint.length = 0
   }
 
-  /** Records that the log has dropped these runs, its oldest. */
+  /** Records that these entries were compacted, so that the next write updates the stored snapshot. */
   dropped(runs: readonly LogRun[]): void {
     if (!this.isOn || runs.length === 0) return
     const { log, host, clusterLevel } = this.needs
@@ -272,7 +272,7 @@ export class Persistence implements LogFollower {
     this.#release()
   }
 
-  /** The disk has everything up to this change. */
+  /** Called when the disk has completed all writes up to the one with this number. */
   stored(number: number): void {
     const { turnChanges, commit } = this.needs
     const wasBehind = this.isBehind

@@ -1,5 +1,6 @@
 /**
- * The state that a server persists (`--data`): the log, its base, and the outbound queue.
+ * The state that a server persists (`--data`): the log, a snapshot of its compacted part, and the queue of entries that
+ * are not in the log yet.
  *
  * The core emits each turn's change. The shell writes the changes atomically and in order, and answers with `stored`.
  * Confirmations of storage (HELD, ACK, a lone root's commit) wait for that answer.
@@ -19,10 +20,10 @@ import type { LogBase } from '../log/log.js'
 
 export type { TableChanges }
 
-/** The tables of the host's projections at one log index. */
+/** The broker's replicated tables at one log index. */
 export type Tables = Omit<SnapshotRows, keyof LogBase>
 
-/** The state that summarises the dropped entries up to `index`. */
+/** A snapshot, which stands for the compacted log entries up to `index`. */
 export interface StoredBase extends LogBase, Tables {
   /** The feature level at `index`; absent: 1. */
   readonly level?: number | undefined
@@ -42,13 +43,13 @@ export interface StrictState {
   readonly term: number
 }
 
-/** The changes to the stored base and its tables when the log drops entries. */
+/** The update to the snapshot on disk when the log is compacted. */
 export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'>, TableChanges {
-  /** Publishers whose number changed; 0: forgotten. */
+  /** The publishers' last sequence numbers that have changed. 0 removes the publisher. */
   readonly marks: readonly PublisherMark[]
   /** The feature level at `index`; absent: as before. */
   readonly level?: number | undefined
-  /** The indexes of the dropped non-activity entries, to append to those of the previous base. */
+  /** The indexes of the newly compacted entries that are not published messages, to append to the stored list. */
   readonly others: readonly LogIndex[]
 }
 
@@ -57,11 +58,14 @@ export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'>, TableCha
  * Fields that are not there have not changed.
  */
 export interface StoreChange {
-  /** 1, 2, 3… since this process began. */
+  /** The sequence number of this change. It starts at 1 in each process. */
   readonly number: number
-  /** Replaces the stored log, publisher numbers and tables with this base. The queue is kept. */
+  /**
+   * Replaces the stored log, publishers' sequence numbers and tables with this snapshot. The queue of entries that are
+   * not in the log yet is kept.
+   */
   readonly restart?: StoredBase
-  /** Log entries after this index are gone. */
+  /** Truncates the stored log after this index. */
   readonly cutTo?: LogIndex
   /** New log entries, the first of them at index `from`. */
   readonly append?: { readonly from: LogIndex; readonly runs: readonly LogRun[] }

@@ -24,13 +24,16 @@ interface Request {
   readonly askedMs: number
   readonly deadlineMs: number
   readonly isWrite: boolean
-  /** Our state when the request was sent. An answer with an older record reveals a rollback. */
+  /**
+   * The term and version that this server knew when it sent the request. An older answer shows that the clock service's
+   * data was rolled back.
+   */
   readonly known: StrictState
 }
 
 /**
- * Added to the version when a rolled-back cluster record is overwritten, so that no compare-and-set based on an earlier
- * record succeeds.
+ * If the clock service's record of the term, root and members has been rolled back, it is rewritten with its version
+ * raised by this much. No compare-and-set based on an earlier record can then succeed.
  */
 const fenceGap = 10_000
 
@@ -39,16 +42,16 @@ export interface ArbiterNeeds extends LogParts {
 }
 
 export class Arbiter {
-  /** The newest known record of this cluster. */
+  /** The newest known copy of this cluster's term, root and members, as stored at the clock service. */
   record: ClusterRecord | undefined
   /**
-   * The record that the clock returned last, possibly another cluster's. Undefined: the last request failed, or none
-   * was made.
+   * The term, root and members in the clock service's last answer, possibly another cluster's. Undefined if the last
+   * request failed, or none was made.
    */
   shown: { readonly record: ClusterRecord | undefined } | undefined
   /** Why the cluster record at the clock cannot be updated at present, or undefined if no problem is known. */
   trouble: string | undefined
-  /** At the last answer, the clock had an older record than this server has seen. */
+  /** The clock service last answered with an older version of the cluster's state than this server had already seen. */
   isRolledBack = false
   #request: Request | undefined
   #nextNonce = 1
@@ -83,7 +86,7 @@ export class Arbiter {
     return this.trouble !== undefined && this.#endedMs === -Infinity
   }
 
-  /** Reads the record, unless that was done within this time. */
+  /** Reads the cluster's term, root and members from the clock service, unless that was done within `everyMs`. */
   refresh(everyMs: number): void {
     if (this.needs.time.nowMs >= (this.refreshAtMs(everyMs) ?? Infinity)) this.#ask(undefined)
   }
@@ -121,7 +124,10 @@ export class Arbiter {
     if (role.parentLink === undefined && record?.cluster === this.#hashedKey) this.#learn(record)
   }
 
-  /** Adopts the key and record that the parent has sent. */
+  /**
+   * Adopts the parent's copy of the cluster's term, root and members, and the key that authorises changing them at the
+   * clock service.
+   */
   adopt({ key, record }: Standing): void {
     if (this.state.version === 0) this.needs.persistence.strict = { ...this.state, key }
     this.trouble = this.shown = undefined
@@ -160,14 +166,15 @@ export class Arbiter {
     if (record.version < this.state.version || (record.version <= version && record.term <= term)) return
     this.record = record
     this.needs.persistence.strict = { ...this.state, version: record.version }
-    // Adopt the record's term, unless it was granted to this server. That term is adopted only when this server becomes
-    // its root.
+    // Adopt the term that the clock service has stored. A term that was granted to this server is adopted only when it
+    // actually becomes root.
     if (record.root.id !== this.needs.self.id || isFence(record)) this.follow(record.term)
   }
 
   /**
-   * Overwrites a rolled-back record with a fence. The old record may list servers that unknowingly lack committed
-   * entries. The fence lists no members, and its higher term makes every root that sees it step down.
+   * Overwrites the clock service's record of the term and members after it was rolled back, since it may list servers
+   * that unknowingly lack committed entries. The replacement lists no members, and its higher term makes every root
+   * that sees it step down.
    */
   #fence(old: ClusterRecord): void {
     const version = Math.max(old.version, this.state.version) + fenceGap

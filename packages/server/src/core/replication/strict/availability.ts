@@ -14,8 +14,8 @@ export class Availability {
   /** When this server starts refusing logins, or undefined while it is committing. */
   #pausesAtMs: number | undefined
   /**
-   * When clients are disconnected. Fixed at each review, because the grace period scales with latencies that change
-   * between turns.
+   * When clients are disconnected if commits stay stalled. `review` stores it, rather than it being computed on demand,
+   * because the grace period scales with latencies that change between turns.
    */
   #endsAtMs = Infinity
   /** When we last received data from the neighbour that was just lost. */

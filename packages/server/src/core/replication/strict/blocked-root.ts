@@ -11,7 +11,10 @@ import type { Candidate } from '../tree/parent-poll.js'
 import type { Arbiter } from './arbiter.js'
 import type { MemberSet } from './member-set.js'
 
-/** How long a blocked root waits, in poll timeouts: enough to ask another clock, or for a deeper server to move up. */
+/**
+ * How long a root that cannot commit waits before stepping down, in poll timeouts. That is enough to try another clock
+ * server, or for a server further down the tree to become its child.
+ */
 const waitInPollTimeouts = 2
 
 export interface BlockedRootNeeds extends LogParts {

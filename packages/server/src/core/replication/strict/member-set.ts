@@ -9,7 +9,10 @@ import type { InSyncChildren } from '../log/in-sync-children.js'
 import type { LogParts } from '../log/parts.js'
 import type { Arbiter } from './arbiter.js'
 
-/** A committing root reads the record this often, so that its loss is noticed before a failover needs it. */
+/**
+ * How often a working root rereads the term and member list stored at the clock service, so that their loss is noticed
+ * before a failover needs them.
+ */
 const checkEveryMs = 5_000
 
 export interface MemberSetNeeds extends LogParts {
@@ -91,7 +94,10 @@ export class MemberSet {
     return this.needs.arbiter.refreshAtMs(this.#pending === undefined ? this.#refreshEveryMs : 0)
   }
 
-  /** A stalled root reads the record more often, because it may have been replaced. */
+  /**
+   * A root that cannot commit checks the term at the clock service more often, because another root may have replaced
+   * it.
+   */
   get #refreshEveryMs(): number {
     return this.whyStalled === undefined ? checkEveryMs : this.needs.options.timing.heartbeatEveryMs
   }

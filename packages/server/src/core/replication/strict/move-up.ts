@@ -1,6 +1,7 @@
 /**
- * Moves a deeper server to a root that has a free slot, because only the root's children can be members. It polls the
- * root first, and keeps its parent unless the root would accept it: its link to the root may still be broken.
+ * Makes this server a direct child of the root when the root has a free slot, because only its children can be in the
+ * in-sync set. It asks the root first, and keeps its parent unless the root would accept it: its link to the root may
+ * still be broken.
  */
 import type { Address, LinkId, ServerId, ServerMessage } from '@jwp/protocol'
 import type { Standing } from '@jwp/protocol/internal'

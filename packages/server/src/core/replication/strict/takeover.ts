@@ -12,8 +12,8 @@ import { isBetterPosition } from '../tree/position.js'
 import type { Arbiter } from './arbiter.js'
 
 /**
- * Added to the term and version when a lost cluster record is recreated, since an unreachable server may have seen
- * higher values than this one.
+ * If the clock service has lost the cluster's term and members, they are recreated with the term and version raised by
+ * this much. An unreachable server may have seen higher values than this one.
  */
 const lostRecordGap = 100_000
 
@@ -37,7 +37,10 @@ export class Takeover {
 
   constructor(private readonly needs: TakeoverNeeds) {}
 
-  /** Whether this server may claim a term: the newest known record lists it, and the last clock request succeeded. */
+  /**
+   * Whether this server may ask for a new term: it is an in-sync member as far as it knows, and its last request to the
+   * clock service succeeded.
+   */
   get mayClaim(): boolean {
     const { arbiter, role, time, timers } = this.needs
     const { record, state, trouble } = arbiter
@@ -66,7 +69,10 @@ export class Takeover {
     this.#endPromotion(undefined)
   }
 
-  /** @param ofPeers the verdict of `--peers` on founding a cluster */
+  /**
+   * Decides from the other servers' answers whether this server may try to become root.
+   * @param ofPeers whether the servers listed in `--peers` allow founding a new cluster
+   */
   judge(candidates: readonly Candidate[], own: Position, ofPeers: Verdict | undefined): Verdict {
     const { arbiter, options } = this.needs
     for (const { answer } of candidates)
@@ -136,7 +142,7 @@ export class Takeover {
     this.#begin(record?.version ?? 0, trouble === undefined ? 0 : lostRecordGap, record?.term)
   }
 
-  /** Writes a record with this server as its only member. */
+  /** Asks the clock service to store a new term with this server as the root and only member. */
   #begin(ifVersion: number, gap: number, recordedTerm = 0): void {
     const { arbiter } = this.needs
     const { version, term, member } = arbiter.state
@@ -170,8 +176,9 @@ export class Takeover {
     if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
     const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
     const reached = this.#countReached(orphans)
-    // A new root normally has to reach `minInSync` servers. If the record lists fewer members, that number is enough.
-    // No root can be committing then, and further servers that are waiting to join may be unknown to the members.
+    // A new root normally has to reach `minInSync` servers. If the stored in-sync set is smaller, reaching that many is
+    // enough: no root can be committing then, and its members may not know of the other servers that are waiting to
+    // join.
     this.#reachesTooFew = reached < Math.min(minInSync, record.members.length)
     const better = orphans.find((position) => position.mayClaim === true && isBetterPosition(position, own))
     if (better !== undefined) return `${serverNameOf(better.id)} has a better position`
@@ -217,7 +224,10 @@ export class Takeover {
     return undefined
   }
 
-  /** Why a server that has never been in a strict cluster must wait when the clock already has a record. */
+  /**
+   * Explains why a server that has never been in a strict cluster cannot found one: the clock service already stores a
+   * cluster's term and members.
+   */
   #whyNotReplace({ root: { host, port } }: ClusterRecord): string {
     const { self, log } = this.needs
     const remove = 'stop the clock and remove its record'

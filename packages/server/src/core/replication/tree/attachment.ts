@@ -42,7 +42,7 @@ export class Attachment {
       this.needs.onMergeLost(link)
       return
     }
-    // Compare with the root's lineage, not the parent's: the parent may merely lag.
+    // Find the common prefix with the root's log, not the parent's, since the parent may merely lag.
     const common = log.commonWith(answer.rootLineage)
     if (strict?.wouldLose(answer, common) === true) {
       const info = `stopped: the root lacks committed entries after index ${common}. A data directory or the clock's record was rolled back. Keep this server's data: stop the other servers, start it, and run "jwp promote ${self.address.name} --accept-loss"`

@@ -1,6 +1,6 @@
 /**
- * The servers to contact when the parent fails: all ancestors (nearest first), the root's heirs, and other contacts.
- * With a single fallback, two adjacent failures would strand a subtree.
+ * The servers to contact when the parent fails: all ancestors (nearest first), the root's possible successors, and
+ * other known servers. With a single fallback, two adjacent failures would strand a subtree.
  */
 import { type Address, type Ancestor, sameEndpoint } from '@jwp/protocol'
 import type { Children } from './children.js'
@@ -74,7 +74,10 @@ export class Deadpool implements TreeListener {
     return this.#contacts.all()
   }
 
-  /** First-hand addresses (tree members or direct senders), which replace existing contacts. */
+  /**
+   * Records addresses that are known to be current, because those servers are in our tree or have contacted us. They
+   * replace stored addresses.
+   */
   met(addresses: readonly Address[]): void {
     this.#note(addresses, (address) => this.#contacts.met(address))
   }
@@ -113,7 +116,10 @@ export class Deadpool implements TreeListener {
     this.#remembered = []
   }
 
-  /** All servers to poll, deduplicated: path, heirs, the configured parent and peers, contacts. */
+  /**
+   * The servers to ask when searching for a parent, without duplicates: ancestors, the root's successors, the
+   * configured parent and peers, and other known servers.
+   */
   candidates(): Address[] {
     const remote = this.needs.options.remote
     const all = [

@@ -42,7 +42,7 @@ const checkLifetimeMs = 30_000
 /** Bounds memory under abuse; the oldest check is evicted first. */
 const maxOpenChecks = 4_096
 
-/** A forwarded check that awaits its result. */
+/** A join request that was forwarded towards the root for approval, and awaits the answer. */
 interface OpenCheck {
   readonly expiresMs: number
   answer(result: ServerMessageOf<'CHECK_RESULT'>): void
@@ -111,7 +111,7 @@ export class JoinRequests {
     open?.answer(result)
   }
 
-  /** The parent is lost: answers all pending checks with `orphan`. */
+  /** Call when the parent is lost. Refuses all join requests that were waiting for the root's approval. */
   orphaned(): void {
     const { terms, position } = this.needs
     const open = [...this.#openChecks.values()]
@@ -180,7 +180,8 @@ export class JoinRequests {
     const { links, role, position, deadpool, supportedLevels, isSnapshotDue } = this.needs
     const peer = links.get(link)
     if (peer === undefined || peer.purpose !== 'unknown') return
-    // A requester with a duplicate name must not replace the contact of the name's live owner.
+    // Update the requester's stored address, unless it was refused because a live server has the same name. That
+    // server's address must be kept.
     if (decision.ok || decision.refusal.why !== 'taken') deadpool.renewed(addressOf(message))
     const isRestored = decision.ok
       ? // Compare with the root's log, since this server may have just joined and not have it yet.

@@ -64,7 +64,7 @@ export class Leaving {
   #isSafe(): boolean {
     const { role, sequencer, log, commit, children, uplink, downlink, queue, host } = this.needs
     if (host.shutdown.isPublishing) return false
-    // An orphan cannot replicate its queue, so it waits unless the queue is empty.
+    // Without a parent, queued entries cannot be handed to another server, so stopping is safe only if there are none.
     if (role.isOrphan) return queue.size === 0
     if (!role.isRoot) return uplink.isAllHeld
     return (

@@ -18,7 +18,7 @@ export type LinkPurpose =
   | 'probe'
   /** A childless root checks whether the peer is alive. */
   | 'liveness-probe'
-  /** Strict mode: a deeper server asks whether the root would accept it. */
+  /** Strict mode: a server further down the tree asks whether the root would accept it as a direct child. */
   | 'move-up'
   /** Strict mode: we ask for the peer's status, to learn whether the cluster can commit without us. */
   | 'quorum-check'

@@ -135,7 +135,8 @@ export class Liveness implements TreeListener {
     // An echo that sat in our socket during a stall is not a valid latency sample.
     if (message.echoMs !== undefined && message.echoMs >= this.#wokeMs)
       this.#measured(peer, nowMs - message.echoMs)
-    // Send everything that would fall due before the parent's next heartbeat.
+    // On the parent's heartbeat, send all of our heartbeats that would fall due before its next one, which saves a
+    // timer wakeup.
     if (peer.purpose === 'parent') this.#sendDueWithin(leadersInterval)
   }
 
@@ -235,7 +236,7 @@ export class Liveness implements TreeListener {
   /** Non-tree links have their own deadlines; for them this only keeps an unauthenticated link from idling forever. */
   #timeoutMs(peer: PeerLink): number {
     const { silenceLimitMs, heartbeatEveryMs } = this.needs.options.timing
-    // A retransmission takes at least one more round trip.
+    // Allow several round trips, so that one retransmitted packet does not time out a slow link.
     if (isTreeLink(peer)) return Math.max(silenceLimitMs, Math.ceil(4 * roundTripMs(peer)) + heartbeatEveryMs)
     return peer.purpose === 'unknown' && !peer.hasProved ? unprovedLinkLimitMs : firstByteTimeoutMs
   }

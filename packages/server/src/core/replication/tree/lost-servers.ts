@@ -118,7 +118,7 @@ export class LostServers implements TreeListener {
     this.needs.onChanged()
   }
 
-  /** The unexpired states, newest first, in the same order at every server. */
+  /** The unexpired reports of whether servers are lost, newest first, in the same order at every server. */
   #current(): MemberState[] {
     return [...this.#states.values()]
       .filter((state) => this.#isCurrent(state))

@@ -1,6 +1,6 @@
 /**
- * Tree membership. Reports go up with the subtree's applied index, size and a sample of its members. The stable index
- * and a sample of all members come down.
+ * Tree membership. Each server reports to its parent its subtree's applied index, its size and a sample of its servers.
+ * The root sends down the index that all servers have applied, and a sample of the whole tree.
  */
 import {
   type Address,
@@ -27,7 +27,7 @@ const maxTreeSize = 1_000_000
 
 export interface MembershipNeeds extends TreeParts {
   readonly liveness: Pick<Liveness, 'beat'>
-  /** A child started or stopped draining, which may reorder the heirs. */
+  /** Called when a child starts or stops draining, which may change the order of the root's successors. */
   readonly onDrainingChanged: () => void
 }
 
@@ -56,7 +56,7 @@ export class Membership implements TreeListener {
 
   /** Handles a heartbeat from the parent or a child. */
   heartbeat(peer: PeerLink, message: ServerMessageOf<'HEARTBEAT'>): void {
-    // Update the index first, so that the heartbeats triggered by this one carry it.
+    // Record the peer's applied index first, so that the heartbeats triggered by this one reflect it.
     this.#learnedApplied(peer, message)
     this.needs.liveness.beat(peer, message)
   }
@@ -121,7 +121,7 @@ export class Membership implements TreeListener {
     this.changed()
   }
 
-  /** Handles EVERYWHERE, the stable index, from the parent. */
+  /** Handles the parent's EVERYWHERE message, which gives the log index that all servers have applied. */
   learnedStable({ index }: ServerMessageOf<'EVERYWHERE'>): void {
     this.needs.stable.moveTo(index)
     this.changed()
@@ -156,7 +156,10 @@ export class Membership implements TreeListener {
       : undefined
   }
 
-  /** A root recomputes the stable index from its children's heartbeats; its own heartbeats propagate it. */
+  /**
+   * The root recomputes the index that every server has applied, from its children's heartbeats. Its own heartbeats
+   * pass the result down the tree.
+   */
   #updateStable(): void {
     const { role, stable } = this.needs
     if (role.isRoot) stable.moveTo(stable.appliedBelow())

@@ -50,7 +50,7 @@ interface Request {
 interface Probe {
   readonly address: Address
   deadlineMs: number
-  /** The server that has named this address as its root. */
+  /** If this address is probed because another server reported it as its root: that server. */
   namedBy: Address | undefined
 }
 
@@ -326,7 +326,8 @@ export class Merging implements TreeListener, LinkOwner {
     let oldest: Address | undefined
     let oldestMs = Infinity
     for (const address of deadpool.candidates()) {
-      // An unanswered probe must not block the other contacts.
+      // Skip servers that we are backing off from or already probing, so that an unresponsive one does not block the
+      // others.
       const isPausing = [foreign, otherClusters].some((servers) => servers.isPausing(address, time.nowMs))
       if (isPausing || this.#probeOf(address) !== undefined) continue
       const probedMs = this.#probedMs.get(endpointKey(address)) ?? 0

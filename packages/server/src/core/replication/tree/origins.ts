@@ -14,7 +14,7 @@ import type { Shared } from '../../base/shared.js'
 export type Origin = NonNullable<ServerMessageOf<'PROBE'>['origin']>
 type Age = Origin['age']
 
-/** A log's first term, and a running server that has this log. */
+/** One of two logs whose ages are compared: its first term, and a running server that has it. */
 interface Side {
   readonly term: Epoch
   readonly id: ServerId
@@ -56,7 +56,10 @@ export class Origins implements TreeListener {
     return founded && { ms: this.needs.time.nowMs - founded.atMs, isExact: founded.isExact }
   }
 
-  /** The origin of this server's log, or undefined if the log is empty. */
+  /**
+   * The first term and the age of this server's log, which decide a merge with an unrelated log. Undefined if the log
+   * is empty.
+   */
   own(): Origin | undefined {
     const { log, children, deadpool, host } = this.needs
     const term = log.epochAt(1)

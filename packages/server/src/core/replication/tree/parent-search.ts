@@ -92,7 +92,10 @@ export interface ParentSearchNeeds extends TreeParts {
 
 export class ParentSearch implements LinkOwner {
   #search: Search | undefined
-  /** Set after a cycle, or after repeated short-lived attachments. */
+  /**
+   * The earliest time for the next parent search. Set after this server found a cycle in the tree, or lost several
+   * parents soon after attaching.
+   */
   #backOffUntilMs = 0
   /** Consecutive short-lived attachments. */
   #shortAttachments = 0
@@ -251,8 +254,8 @@ export class ParentSearch implements LinkOwner {
       return named.waitsUntilMs(search.sinceMs, windows.candidateEndsMs(poll, preferred))
     const endsMs = earliest(
       isRooted ? windows.leastEndsMs(poll) : windows.endsMs(poll),
-      // Use this deadline only while some server would still accept us. Otherwise it may lie in the past and cause a
-      // busy loop.
+      // The wait for a nearer ancestor matters only while some server would accept us. Otherwise its deadline may lie
+      // in the past and cause a busy loop.
       isRooted ? this.#nearestAncestor(search, poll).untilMs : undefined,
     )
     return earliest(endsMs, this.#earlyEndMs(search, poll))
@@ -471,8 +474,9 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.fingerprint = verdict.picture
-      // Include the former root in the confirming poll, although it announced its departure. If it was only drained, it
-      // is still running, and may be the only in-sync child of a successor that has since failed.
+      // A second poll must confirm that we may become root. Ask the former root too, although it announced its
+      // departure. If it was only drained, it is still running, and may be the only in-sync child of a successor that
+      // has since failed.
       if (search.wasHeir && search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return

@@ -12,7 +12,7 @@ import type { TreeParts } from '../parts.js'
 
 /** Servers that start together find each other within this time, and log nothing. */
 const quietMs = 1_000
-/** An unchanged reason is repeated at this interval. */
+/** How often the reason for waiting for the peers is logged again while it stays the same. */
 const repeatEveryMs = 60_000
 
 export class Peers {
@@ -40,7 +40,8 @@ export class Peers {
         (peer) =>
           [endpointKey(peer), candidates.find(({ key }) => key === endpointKey(peer))?.answer] as const,
       )
-      // The list may call this server by another name than it advertises.
+      // `--peers` may list this server under another address than it advertises. Polling itself yields a `cycle`
+      // refusal, so drop those.
       .filter(([, answer]) => answer?.is !== 'useless' || answer.why !== 'cycle')
     const missing = others.filter(([, answer]) => answer?.is !== 'orphan')
     if (missing.length > 0)

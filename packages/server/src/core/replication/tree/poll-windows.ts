@@ -11,7 +11,7 @@ export class PollWindows {
     return poll.open().length === 0 || this.needs.time.nowMs >= this.endsMs(poll)
   }
 
-  /** When the last outstanding candidate's window ends. */
+  /** When the last of the polled servers that have not answered times out. */
   endsMs(poll: Poll): number {
     const ends = poll.open().map((candidate) => this.candidateEndsMs(poll, candidate))
     return Math.max(this.leastEndsMs(poll), ...ends)

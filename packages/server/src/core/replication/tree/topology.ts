@@ -1,4 +1,4 @@
-/** Sends PATH (the ancestors and the root's heirs) to the children whenever it changes. */
+/** Sends the children a PATH message whenever their ancestors or the root's possible successors change. */
 import type { Ancestor } from '@jwp/protocol'
 import type { TreeListener } from './tree-listener.js'
 import type { TreeParts } from '../parts.js'
@@ -6,7 +6,7 @@ import type { StrictMode } from '../strict/strict-mode.js'
 
 export interface TopologyNeeds extends TreeParts {
   readonly strict?: Pick<StrictMode, 'standing'> | undefined
-  /** This server's heirs, if it is root. */
+  /** If this server is root, the children that may succeed it, in order. */
   readonly ownHeirs: () => readonly Ancestor[]
 }
 

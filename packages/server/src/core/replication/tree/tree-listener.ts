@@ -29,7 +29,7 @@ export interface TreeListener {
   /** This server has attached to a parent, either after having none or as a root that merges into another tree. */
   parentFound?(found: ParentFound): void
   parentLost?(): void
-  /** This server has opened a term of its own; the term's marker is in the log. */
+  /** This server has become root, and has appended the empty entry that begins its term. */
   becameRoot?(how: BecameRoot): void
   childJoined?(joined: ChildJoined): void
   childLost?(child: Child): void

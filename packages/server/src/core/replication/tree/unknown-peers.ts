@@ -30,7 +30,7 @@ export class UnknownPeers implements LinkOwner {
     }
     if (!this.#isSecret(message.secret)) return this.#deny(peer.link, 'wrong secret')
     links.proved(peer)
-    // During a shutdown, requesters must see this server as dead rather than as refusing.
+    // During a shutdown, close the link without answering, so that the requester treats this server as dead.
     if (role.isLeaving && message.type !== 'STATUS') links.close(peer.link)
     else if (message.type === 'AUTHENTICATE') joinRequests.asked(peer.link, message)
     else if (message.type === 'PROBE') merging.probed(peer.link, message)

@@ -54,7 +54,10 @@ export class Copier implements TreeListener {
    * Whether this server was still waiting, in the last turn, for unreachable servers that may have its missing history.
    */
   #isAwaiting = true
-  /** Until this index is applied, the policies may be outdated and would expire the copies. */
+  /**
+   * The log index that must be applied before copying. Until then, this server's retention policies may be outdated,
+   * and could expire the copied messages.
+   */
   #caughtUpAt: LogIndex = 0
   /** The parent's record of message ages, which is adopted once this server has the parent's log and policies. */
   #parentAges: readonly AgeMark[] | undefined
@@ -195,8 +198,8 @@ export class Copier implements TreeListener {
   }
 
   /**
-   * Whether a survey or fetch is due. Nothing is fetched during a write, so that archiving the local log is not
-   * starved.
+   * Whether it is time to ask other servers which history they have, or to fetch some. Nothing is fetched during an
+   * archive write, so that archiving the local log is not starved.
    */
   get #hasRequest(): boolean {
     if (this.#request !== undefined || this.#view.lacking.length === 0) return false

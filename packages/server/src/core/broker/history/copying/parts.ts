@@ -23,14 +23,14 @@ export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 /** Size limits for one transfer of history. It contains whole batches: as many as fit, and at least one. */
 const maxBytes = 262_144
 const maxChunks = 1_024
-/** Slices are encoded with 32-bit offsets. */
+/** The widest range of log indexes in one transfer, since they are encoded as 32-bit offsets. */
 const maxSpan = 2 ** 31
 /** Beyond this many topics, losses are reported for all topics together. */
 const maxMarks = 16_384
 
 /**
- * Exports the newest part of the wanted range. Returns undefined if the archive lacks the end of the range, or the part
- * is damaged.
+ * Exports as much of the wanted history range as fits in one transfer, starting from its newest end. Returns undefined
+ * if the archive lacks that end, or the data is damaged.
  */
 export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<string>): Part | undefined {
   let range = within(archive.coverage, [wanted]).at(-1)

@@ -35,7 +35,7 @@ export class Sources {
   readonly #offers = new Map<LinkId, Offer>()
   /** Unanswered requests, by nonce. The loss of a link answers them too. */
   readonly #open = new Map<number, { readonly link: LinkId; readonly then: OnReply }>()
-  /** The neighbours that serve remote reads. */
+  /** The neighbours that can answer requests for messages which this server has evicted. */
   readonly #readers = new Set<LinkId>()
   #nonce = 0
   /** Replies that wait for their link to drain. */

@@ -1,6 +1,6 @@
 /**
- * Records what had expired at a retention change (`retention/cutoffs.ts`), and resolves those cutoffs to a timestamp
- * per topic.
+ * When a retention policy changes, messages that had already expired must stay expired. This builds the records of them
+ * (`retention/cutoffs.ts`), and derives each topic's newest expired timestamp from those records.
  */
 import {
   filterCovers,
@@ -34,13 +34,13 @@ export class CutoffFloors {
   ) {}
 
   /**
-   * The cutoffs for messages that have expired at this applied index, and that a policy change or purge of this filter
-   * could make readable again.
+   * Builds the records of which messages have expired as of `index`, so that a policy change or purge of this filter
+   * does not make them readable again.
    */
   take(filter: string, index: LogIndex, change: 'policy' | 'purge'): CutoffFields {
     const { log, platform, policies } = this.needs
-    // If the change takes topics or messages away from another policy with a byte limit, older messages would fit that
-    // limit again. Record what has expired under such policies too.
+    // The change may free space under another policy's byte limit, so that its expired messages would fit again. Record
+    // what has expired under such policies too.
     const relieved = policies
       .all()
       .filter(
@@ -74,16 +74,16 @@ export class CutoffFloors {
   }
 
   /**
-   * Applies a former count limit to a topic that has no policy now and has lost messages, such as those that other
-   * servers dropped while this one was offline. Lost messages cannot be counted, so the messages before them may be
-   * over the limit, and are treated as expired.
+   * Handles a topic whose policy, since removed, kept only its newest N messages. If this server has lost some of the
+   * topic's messages, for example while it was offline, it cannot count back N from the newest. All messages older than
+   * the loss are then treated as expired.
    * @returns the timestamp of the newest such message up to `upTo`, or 0 if there is none
    */
   #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
     const { archive, policies } = this.needs
     if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
     const lost = archive.topics.all.get(topic)?.removedTimestamp ?? 0
-    // Treat only messages before the lost one as expired, so that readers are still notified of the loss.
+    // Stop just before the lost message. If it counted as expired too, readers would not be told of the loss.
     return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
   }
 

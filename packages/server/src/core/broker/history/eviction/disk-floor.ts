@@ -28,8 +28,9 @@ class Ceiling {
   #sinceMs = 0
 
   /**
-   * @returns whether the shortage has persisted. The timer then restarts, so that the disk is measured again before the
-   * next shrink.
+   * Sets the size limit to `atFirst` when disk space becomes short, and lifts it when the shortage ends.
+   * @returns whether the shortage has lasted for `lastsMs`. The timer then restarts, so that the disk is measured again
+   * before the archive shrinks further.
    */
   look(isShort: boolean, atFirst: number, nowMs: number): boolean {
     const isNew = this.bytes === Infinity

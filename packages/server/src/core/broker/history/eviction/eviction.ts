@@ -36,8 +36,8 @@ interface Portion {
   readonly topic: string
   readonly bytes: number
   /**
-   * The size of the topic's messages that come after this portion. Undelivered messages are a topic's newest, so this
-   * is their size, or 0 if this is the undelivered portion.
+   * The bytes of the topic's newer messages. For the portion that no subscriber is waiting for, that is the size of the
+   * undelivered portion. For the undelivered portion it is 0.
    */
   readonly newer: number
 }
@@ -184,8 +184,8 @@ export class Eviction {
     removals.beginStep()
     const shrunk = shrink(plain, plainCost, forPlain)
     if (sparesPending && !removals.isSpent) floor.plain.bytes = Math.max(ceiling, this.#used)
-    // Stop if undelivered messages are exempt, or if one of their topics was just shrunk: a store write may evict from
-    // each topic only once.
+    // The rest of this method evicts undelivered messages. Skip it if they are to be spared, or if one of their topics
+    // was shrunk above: one write to the store may evict from each topic only once.
     if (sparesPending || pending.some(({ row }) => shrunk.has(row))) return
     const rest = target - forPlain
     const small = this.#smallBacklogs(pending, rules, Math.min(options.limits.backlogBytes, target / 2))
@@ -262,7 +262,7 @@ export class Eviction {
     return Math.min(bytes, row.bytes)
   }
 
-  /** The portions of the durable filters whose backlog is at most `maxBytes`. */
+  /** Selects the undelivered messages that belong to a durable filter whose whole backlog is at most `maxBytes`. */
   #smallBacklogs(pending: readonly Portion[], rules: Rules, maxBytes: number): Set<Portion> {
     const byFilter = new Map<string, Portion[]>()
     for (const portion of pending)

@@ -181,8 +181,8 @@ export class Expiry {
   }
 
   /**
-   * Reduces chunks that are kept only for MQTT sessions or leases to the messages that those need, and updates the
-   * totals.
+   * Some chunks are kept only for MQTT sessions or unfinished consumer group jobs. Removes all other messages from
+   * them, and updates the topic's totals.
    */
   #thin(row: TopicRow, rules: Rules, judge: Judge): void {
     const { archive } = this.needs
@@ -200,8 +200,8 @@ export class Expiry {
   }
 
   /**
-   * Removes finished jobs from chunks that were kept for leases, so that they do not accumulate behind an unfinished
-   * job.
+   * Removes finished consumer group jobs from chunks that were kept for unfinished ones, so that one slow job does not
+   * keep them all.
    */
   #thinSettled(row: TopicRow, rules: Rules, judge: Judge): void {
     const earlier = this.#leased.get(row)

@@ -5,7 +5,7 @@ interface Weighted {
   readonly bytes: number
 }
 
-/** The rows that exceed their share of the budget, each with that share. */
+/** Divides a byte budget fairly among topics. Returns the topics that exceed their share, each with that share. */
 export function overShare<Row extends Weighted>(
   rows: readonly Row[],
   budget: number,

@@ -1,4 +1,7 @@
-/** How long offline subscribers keep entries in the log, where a purge cannot erase them. */
+/**
+ * Decides how long log compaction waits for offline subscribers. Waiting has a cost: purged messages cannot be erased
+ * while they are in the log.
+ */
 import type { LogIndex } from '@jwp/protocol'
 import { backlogRanges, type OldestBacklog } from '../../durable/backlog.js'
 import type { TableParts } from '../../mqtt-sessions/parts.js'
@@ -34,8 +37,8 @@ function fitsHistory({ archiver, log, options, presence }: LogHoldNeeds, upTo: L
   const { shareBytes, backlogBytes } = quotasOf(options.limits)
   if (log.bytes > Math.min(backlogBytes, archiver.capacity * releasedShare)) return false
   if (log.bytes <= shareBytes) return true
-  // The log exceeds `shareBytes`, the archive's quota for a user's backlog outside durable subscriptions. An offline
-  // user with messages in this range might therefore lose some.
+  // The log is larger than the archive's quota for non-durable backlogs (`shareBytes`). Archiving it is then safe only
+  // if no offline user has undelivered messages in this range.
   for (const [, row] of presence.rows())
     for (const [from, to] of row.connections.length > 0 ? [] : backlogRanges(row, options.limits.offline)) {
       const [low, high] = [Math.max(from, log.base), Math.min(to, upTo)]

@@ -15,12 +15,12 @@ export interface Subscriber {
 }
 
 export class PendingFilters {
-  /** Changes with the set of filters. */
+  /** A counter that changes whenever a filter is added or removed. */
   revision = 0
   /** The version of each subscriber at the last `update`. */
   #versions = new Map<string, Subscriber['version']>()
   readonly #bySubscriber = new Map<string, readonly PendingFilter[]>()
-  /** The subscribers by their lowest cursors. */
+  /** A priority queue of the subscribers, ordered by each one's lowest cursor, which takes the place of a deadline. */
   readonly #cursors = new DeadlineQueue<string>()
   /** Most filters have one subscriber, and a set would double their memory. */
   readonly #byFilter = new Map<string, PendingFilter | Set<PendingFilter>>()

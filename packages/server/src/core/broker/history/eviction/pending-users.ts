@@ -20,9 +20,11 @@ export type PendingUser = readonly [recipient: string, stored: PresenceRow, curr
 export class PendingUsers {
   /** Whether the indexes must be rebuilt, because any user's presence row may have changed. */
   #isStale = true
-  /** The recipients that may have needed archived messages at the last step. */
+  /** The users and devices that may have needed archived messages when the archiver last ran. */
   readonly #listed = new Set<string>()
-  /** The recipients not in `#listed`, ordered by a lower bound of their backlog's start. */
+  /**
+   * All other users and devices, ordered by a lower bound of the log index at which their undelivered messages start.
+   */
   readonly #ahead = new DeadlineQueue<string>()
   /**
    * Users and devices, ordered by the start of the backlog that they are not reading. While offline, that is the whole

@@ -19,15 +19,18 @@ export interface PolicyEndsNeeds extends ArchiveParts {
 }
 
 /**
- * The result of a search with more steps than this is reused for a while, so that searching takes a small share of CPU
- * time.
+ * If finding the boundary of a policy's byte limit takes more steps than this, the result is reused for a while, so
+ * that searching takes a small share of CPU time.
  */
 const freeSteps = 2_000
 const stepsPerMs = 50
 const runsPerStep = 16
 
 interface End {
-  /** The byte limit and epoch of the search. While they are unchanged, `upTo` only moves forwards. */
+  /**
+   * The policy's byte limit and the log's epoch when `upTo` was computed. While both are unchanged, `upTo` only
+   * increases.
+   */
   readonly basis: string
   readonly revision: string
   readonly upTo: Timestamp
@@ -124,7 +127,10 @@ export class PolicyEnds {
     return end
   }
 
-  /** Yields the end of each chunk, and subtracts the chunk's size from `excess` once the merged scan has passed it. */
+  /**
+   * Yields the last timestamp of each of the topic's chunks, oldest first. When the caller moves past a chunk, its size
+   * is subtracted from `excess`.
+   */
   *#subtract({ topic, oldestTimestamp }: TopicRow, excess: { bytes: number }): Generator<Found> {
     yield { index: 0, timestamp: oldestTimestamp }
     for (const chunk of this.needs.archive.store.ofTopic(topic, oldestTimestamp)) {

@@ -15,7 +15,10 @@ import type { TopicRow } from '../storage/topic-rows.js'
 /** The most chunks to process per step, to keep turns short. Reading a chunk counts as `readCost` chunks. */
 const maxChunks = 4_096
 const readCost = 8
-/** Beyond this many topics, losses are tracked by ranges of names, by policy and by durable filter. */
+/**
+ * The most topics that get their own record of lost messages. Beyond this, losses are recorded more coarsely: by ranges
+ * of topic names, by policy and by durable filter.
+ */
 const maxRemovalMarks = 8_192
 
 /** A count of messages of one topic, and the log index of the last of them. */
@@ -145,8 +148,8 @@ export class Removals {
   }
 
   /**
-   * Records that `count` messages were removed from a span, while those that sessions or leases need (`Rules.wantedOf`)
-   * remain.
+   * Records that `count` messages were removed from this range, leaving those that MQTT sessions or unfinished consumer
+   * group jobs need (`Rules.wantedOf`).
    */
   thinned(topic: string, span: Span, count: number, rules: Rules): void {
     const reliable =
@@ -220,7 +223,8 @@ export class Removals {
   }
 
   /**
-   * Starts tracking losses per durable filter. Call before any per-topic loss record is discarded, here or in a copy.
+   * Starts recording lost messages per durable filter. Call before discarding any per-topic record of losses, whether
+   * local or in copied history.
    */
   #trackDurable({ durable }: Rules): void {
     if (this.#trackedFor !== durable.revision) this.needs.archive.forgotten.track(durable.keys())

@@ -1,4 +1,7 @@
-/** Which messages are kept outside the log: the newest of each topic, as far as its policy or a backlog asks. */
+/**
+ * Decides which messages the archive keeps after log compaction: the newest of each topic, going back as far as its
+ * retention policy or a subscriber's backlog requires.
+ */
 import { hasMeta, metaOf, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import { timestampAt } from '@jwp/protocol/internal'
 import type { OldEntries } from '../../../replication/host.js'
@@ -39,19 +42,24 @@ export function quotasOf(
   return { shareBytes, backlogBytes: Math.max(shareBytes, limits.backlogBytes) }
 }
 
-/** Byte limits up to this size are exact, since their messages are read. Larger ones count whole chunks. */
+/**
+ * A retention policy's byte limit is enforced exactly up to this size, by reading the messages. Larger limits are
+ * enforced in whole chunks.
+ */
 export const maxExactBytes = 2_097_152
 
 /** Some messages of one topic, from the index `first` up to this position. */
 export interface Span extends Position {
   readonly first: LogIndex
-  /** The index intervals that contain the messages. If absent, they may be anywhere in the span. */
+  /**
+   * The intervals of log indexes that contain the messages. If absent, they may be anywhere from `first` to `index`.
+   */
   readonly parts?: readonly Interval[] | undefined
 }
 
 /**
- * How much of a span is kept. `some`: only the messages that MQTT sessions or leases need (`wantedOf`), and only those
- * count against the quota.
+ * How many of a range of messages the archive keeps. `some` means only those that MQTT sessions or unfinished consumer
+ * group jobs need (`wantedOf`); only they count against the quota.
  */
 export type Kept = 'all' | 'some' | 'none'
 
@@ -62,7 +70,7 @@ export type Kept = 'all' | 'some' | 'none'
 type Cursors = Record<'all' | 'reliable' | 'leased', LogIndex>
 
 interface Waiting extends Cursors {
-  /** The leased jobs, ascending. */
+  /** The log indexes of unfinished consumer group jobs, ascending. */
   readonly jobs: readonly LogIndex[]
 }
 
@@ -90,10 +98,11 @@ export class Rules {
   readonly #expired = new Map<number, Timestamp>()
 
   /**
-   * @param durable must already list the MQTT sessions; groups and devices are updated here
-   * @param endOf the timestamp at which a policy's byte limit ends
-   * @param cutoffOf the newest timestamp of a topic that an earlier policy had expired
-   * @param upTo only messages up to this index are asked about
+   * @param durable the filters with undelivered messages. It must already include those of MQTT sessions; those of
+   * groups and devices are updated here.
+   * @param endOf returns the timestamp up to which a policy's byte limit excludes messages
+   * @param cutoffOf returns the timestamp up to which a topic's messages expired under an earlier policy
+   * @param upTo the highest log index that these rules will be applied to
    */
   constructor(
     private readonly needs: RulesNeeds,
@@ -180,8 +189,8 @@ export class Rules {
   }
 
   /**
-   * Whether this interval contains a whole range of some user's backlog. Loss records on either side of it must not be
-   * merged, or that user would be told of a loss in a range that lost nothing.
+   * Whether this gap between two ranges of lost messages contains a whole period of some user's backlog. If so, the
+   * ranges must not be merged, or that user would be told of a loss in a period that lost nothing.
    */
   readonly containsWindow = ([after, upTo]: Interval): boolean => {
     const windows = (this.#windows ??= this.#ranges
@@ -249,7 +258,7 @@ export class Rules {
     return reliable < span.index || hasLease ? 'some' : 'none'
   }
 
-  /** Whether the removal of this message needs an exact per-topic loss record for readers. */
+  /** Whether a reader may still want this message, so that removing it must be recorded as a loss of its topic. */
   isMissed(topic: string, message: Position): boolean {
     return !this.isPurged(topic, message) && (!this.isExpired(topic, message) || this.#mayBePending(message))
   }

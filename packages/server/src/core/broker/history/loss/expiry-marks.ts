@@ -26,7 +26,10 @@ export const later = (a: Position, b: Position): Position => ({
   timestamp: Math.max(a.timestamp, b.timestamp),
 })
 
-/** The position up to which messages are gone, by the filter of a policy or of a backlog. */
+/**
+ * For each filter of a retention policy or durable subscription, the log position up to which its messages may have
+ * been removed.
+ */
 export type ExpiryMarkRows = readonly (readonly [filter: string, Position])[]
 
 /** Losses by ranges of topic names. `unnamed` covers those whose topics are not known. */
@@ -57,7 +60,7 @@ export class ExpiryMarks {
   readonly #trackedTree = new TopicTree<string>()
   readonly #named = new LostTopics()
   #unnamed = origin
-  /** The revision of the pending filters at the last `trackOnly`. */
+  /** The value of `PendingFilters.revision` at the last call of `trackOnly`. */
   #prunedFor: number | undefined
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
@@ -176,7 +179,10 @@ export class ExpiryMarks {
     for (const { filter } of this.policies.all()) this.#advance(filter, origin)
   }
 
-  /** Merges in loss positions that were stored, or copied from another server. @param upTo caps the given positions */
+  /**
+   * Merges in records of how far messages were removed, loaded from disk or copied from another server.
+   * @param upTo caps the positions in those records
+   */
   merge(
     rows: ExpiryMarkRows,
     tracked: ExpiryMarkRows = [],

@@ -27,7 +27,10 @@ export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
 /** The most loss intervals that a reader gets, which bounds its work per message. */
 const maxIntervals = 256
 
-/** The intervals in which a reader's messages may be gone: for all its filters, and for its durable ones. */
+/**
+ * The intervals of log indexes in which a reader's messages may be lost: `lost` for all its filters, and `lostDurable`
+ * for its durable ones.
+ */
 export interface Lost {
   readonly lost: readonly Interval[]
   readonly lostDurable: readonly Interval[]
@@ -36,7 +39,7 @@ export interface Lost {
 export class Losses {
   constructor(private readonly needs: LossesNeeds) {}
 
-  /** The dropped ranges of this log that the archive does not cover, in order. */
+  /** The ranges that were compacted out of the log and are missing from the archive too, in order. */
   get holes(): Range[] {
     const { log, archive } = this.needs
     const dropped = rangesOf(log.lineage, 0, log.base)
@@ -57,7 +60,10 @@ export class Losses {
     return holes.length === 0 ? holes : without(holes, this.needs.expected(holes))
   }
 
-  /** The unfilled ranges that are recent enough for a retention policy to keep. */
+  /**
+   * The missing history ranges that no other server will supply, and that are recent enough for a retention policy to
+   * want them.
+   */
   get missing(): Range[] {
     return this.unfilled.filter((hole) => hole.toTimestamp > this.#oldestKept)
   }

@@ -124,7 +124,8 @@ class Tally {
 }
 
 /**
- * Merges tallies with similar names. @param singles tallies of one name each, which are sorted and modified in place
+ * Merges per-topic loss records into fewer records, each for a range of similar topic names.
+ * @param singles sorted and modified in place
  */
 function fewer(singles: Tally[]): Tally[] {
   const isBoundary = boundariesIn(singles.sort(byName))

@@ -75,8 +75,9 @@ export class Skips {
   }
 
   /**
-   * Yields the sequence numbers in [`low`, `high`] that a merge skipped in `log`, and for which this slice is the copy
-   * to read. It recurses, since the log that they came from may itself have skipped them in an earlier merge.
+   * Yields the sequence numbers in [`low`, `high`] that were left out of `log` when a partition healed, and must be
+   * read from `slice` instead. It recurses, since the other side's log may itself have left them out after an earlier
+   * partition.
    */
   *#skippedIn(
     slice: Slice,

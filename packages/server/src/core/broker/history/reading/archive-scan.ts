@@ -14,7 +14,7 @@ import type { TopicRow } from '../storage/topic-rows.js'
  */
 const maxSeeks = 256
 
-/** The topics that have selected messages; undefined if there are too many to seek. */
+/** The archived topics that have messages for this query, or undefined if there are too many to read one by one. */
 export function fewTopicsOf({ topics }: Archive, { selection }: Query): TopicRow[] | undefined {
   const rows = new Set<TopicRow>()
   for (const row of topics.matching(selection))

@@ -21,7 +21,10 @@ import type { ArchiveParts } from '../archive-parts.js'
 import { CutoffFloors } from '../eviction/cutoff-floors.js'
 import type { AgeMark } from '../storage/message-ages.js'
 
-/** The newest timestamp that a topic's policy excludes, although the log or a backlog may still hold it. */
+/**
+ * Returns the timestamp up to which a topic's retention policy hides its messages. They may still be stored, in the log
+ * or for a backlog.
+ */
 export type PolicyFloors = (topic: string) => Timestamp
 
 export interface Wanted {
@@ -191,7 +194,9 @@ export class History {
     }
   }
 
-  /** Scans by timestamp, including the messages that only the other side of a partition has ordered. */
+  /**
+   * Scans by timestamp. Includes archived messages from the other side of a partition, which have no index in this log.
+   */
   *inTimeOrder(query: Query): Generator<Found> {
     const { log, archive, logTopics } = this.needs
     const { isBackward, afterTimestamp, beforeTimestamp } = query
@@ -292,9 +297,9 @@ export class History {
   }
 
   /**
-   * Filters a scan of history from the other side of a partition, keeping the messages that the merge did not append to
-   * this log. `skip` entries identify those, but none is logged for an expired publisher, so messages older than the
-   * session lifetime are always kept.
+   * Removes duplicates from a scan of history that came from the other side of a partition. It keeps the messages that
+   * were not appended to this log when the partition healed, which `skip` entries list. Expired publishers get no
+   * `skip` entry, so messages older than the session lifetime are always kept.
    */
   *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
     const { archive, log, options } = this.needs
@@ -329,8 +334,9 @@ export class History {
     const row = archive.topics.all.get(topic)
     let excess = logTopics.totalsAfter(topic, archive.endIn(log)).count + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
-    // The topic has as many messages as its policy allows, so older removed ones count as expired, not as a gap. A loss
-    // record copied from another server may overstate the removals, so cap it before the first stored message.
+    // The topic has as many messages as its policy allows, so older, removed messages count as expired rather than
+    // lost. `removedTimestamp` may be too high if it was copied from another server, so keep it below the first stored
+    // message.
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
     for (const chunk of archive.store.ofTopic(topic, 0)) {

@@ -38,7 +38,7 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   readonly client?: ClientId
   /** The ACLs at each message's index must also allow the client to read it. */
   readonly isBacklog?: boolean
-  /** As `isBacklog`, for the messages of these durable subscriptions only. */
+  /** For these durable subscriptions only, also check each message against the ACLs that applied at its log index. */
   readonly backlogOf?: readonly DurableFilter[]
   /** The position at which reading starts, exclusive. */
   readonly start: ReadPosition
@@ -69,7 +69,7 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   /** Ranges in which the subscriber was offline, so that only losses of the `durable` filters count. */
   readonly away?: readonly Interval[]
   readonly durable?: readonly string[]
-  /** Of the `durable` filters, only losses above QoS 0 count. */
+  /** For the `durable` filters, do not count lost QoS 0 messages. */
   readonly reliableOnly?: boolean
   /**
    * Which servers to ask for backlog messages that this server has lost. By default, the reachable ones are asked.

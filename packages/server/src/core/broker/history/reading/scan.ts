@@ -59,7 +59,10 @@ export class Selection {
     return verdict
   }
 
-  /** The newest hidden timestamp among the selected topics looked up so far. */
+  /**
+   * The highest timestamp up to which messages are hidden, among the topics looked up so far. Topics that are hidden
+   * entirely do not count.
+   */
   get highestFloor(): Timestamp {
     let highest = 0
     for (const floor of this.#floors.values()) if (floor < Infinity) highest = Math.max(highest, floor)

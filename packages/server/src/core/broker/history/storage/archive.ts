@@ -97,8 +97,8 @@ export class Archive {
   }
 
   /**
-   * The last index of this log whose messages count in `topics`. On a disk the log drops messages only after they are
-   * archived. Until then they are in both, and must count once.
+   * The log index up to which messages are archived or being written, and so are included in the totals in `topics`.
+   * With a disk, the log may still hold them too, so callers use this to avoid counting them twice.
    */
   endIn(log: Pick<LogView, 'base' | 'epochAt'>): LogIndex {
     let end = log.base

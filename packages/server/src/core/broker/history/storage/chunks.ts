@@ -3,7 +3,7 @@ import { countOf, packLog, unpackLog, type LogIndex, type LogRun, type Timestamp
 import { pooledBytes, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
 import type { Chunk } from './store.js'
 
-/** A run of messages, the first of them at `index`. */
+/** A batch of consecutive messages, with the log index of the first. */
 export interface Slice {
   readonly run: LogRun
   readonly index: LogIndex
@@ -43,7 +43,8 @@ export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: numbe
 }
 
 /**
- * Splits slices so that each has one publisher, topic and retain flag, omitting the messages in `voids`.
+ * Splits batches of messages so that each has one publisher, topic and retain flag.
+ * @param voids the log indexes of messages to omit
  * @param takes filters each part [`from`, `to`) before an object is allocated for it
  */
 export function uniformSlices(
@@ -134,7 +135,7 @@ export function inChunks(slices: readonly Slice[]): Map<string, Slice[][]> {
 /** Whether an MQTT session would get all of a chunk's messages, or none. Undefined: some, or unknown. */
 export type Reliability = 'reliable' | 'unreliable' | undefined
 
-/** A chunk that has no batch yet, with its content. */
+/** A chunk (encoded messages of one topic) that has not been assigned to a batch of the archive yet. */
 export type LooseChunk = readonly [Omit<Chunk, 'batch'>, content: Uint8Array, reliability?: Reliability]
 
 /** @param slices of one topic, in log order; at least one */

@@ -64,7 +64,7 @@ class Page {
     return filters.mayMatch((this.sketch ??= new TopicBloomFilter(this.#distinct, this.#distinct.length)))
   }
 
-  /** The last run that begins at or before this index, or else the first. */
+  /** The last slot of this page whose messages begin at or before this log index, or else the first slot. */
   slotOf(index: LogIndex): number {
     let [low, high] = [this.start, this.topics.length - 1]
     while (low < high) {
@@ -91,7 +91,7 @@ export class LogTopics implements LogProjection {
   heapBytes = 0
   #pages: Page[] = []
   readonly #totals = new Map<string, LoggedTopic>()
-  /** The indexes of the entries of `stopKinds`. */
+  /** The log indexes of the entries that delivery must not skip, whatever a client subscribes to (`stopKinds`). */
   #stops: LogIndex[] = []
   /** The page and slot of the last lookup by `at`, which speed up sequential access. */
   #nearPage = 0
@@ -110,7 +110,7 @@ export class LogTopics implements LogProjection {
     return this.#totals.get(topic)
   }
 
-  /** The topic of the last run that begins at or before this index. Sequential lookups are fastest. */
+  /** The topic of the last indexed message at or before this log index. Sequential lookups are fastest. */
   at(index: LogIndex): LoggedTopic | undefined {
     let page = this.#pages[this.#nearPage]
     let k = this.#near + 1
@@ -145,9 +145,9 @@ export class LogTopics implements LogProjection {
   }
 
   /**
-   * Visits the runs of the wanted topics in (`after`, `upTo`], in log order, without reading the log. It yields after
-   * each page, and the log may change meanwhile.
-   * @param visitorOf undefined: the topic is not wanted
+   * Visits each sequence of consecutive same-topic messages in (`after`, `upTo`], in log order, without reading the
+   * log. It yields after each page of the index, and the log may change meanwhile.
+   * @param visitorOf returns the visitor for a topic, or undefined to skip the topic
    */
   *walk(
     [after, upTo]: readonly [LogIndex, LogIndex],
@@ -219,7 +219,10 @@ export class LogTopics implements LogProjection {
     if (stopKinds.includes(kind)) this.#stops.push(index)
   }
 
-  /** Indexes the single-topic part [`from`, `to`) of a run, whose first message is at the index `first`. */
+  /**
+   * Indexes the messages at offsets [`from`, `to`) of a batch. They share one topic, and begin at the log index
+   * `first`.
+   */
   #add(run: LogRun, from: number, to: number, first: LogIndex): void {
     const { columns } = run
     const topic = topicAt(run, from) ?? ''
@@ -295,7 +298,7 @@ export class LogTopics implements LogProjection {
     return 0
   }
 
-  /** The topic's runs, newest first. */
+  /** Yields the first timestamp and the length of each sequence of consecutive messages of this topic, newest first. */
   *runsOf(topic: string): Generator<readonly [first: Timestamp, count: number]> {
     const totals = this.named(topic)
     if (totals === undefined) return
@@ -383,7 +386,7 @@ export class LogTopics implements LogProjection {
     }
   }
 
-  /** The first run of a range, or its last. */
+  /** The first batch of log entries in [`from`, `to`], or with `isLast` the last batch. */
   #sliceOf(from: LogIndex, to: LogIndex, isLast: boolean): Slice {
     if (!isLast) return { run: this.log.runFrom(from, to), index: from }
     const run = this.log.runUpTo(to)
@@ -391,7 +394,7 @@ export class LogTopics implements LogProjection {
     return cut({ run, index }, Math.max(0, from - index))
   }
 
-  /** Removes up to `count` messages from a run. @returns whether none are left */
+  /** Subtracts up to `count` messages from slot `k` of an index page. @returns whether the slot is then empty */
   #shorten({ topics, counts, sizes }: Page, k: number, count: number): boolean {
     if (count <= 0) return false
     this.revision++

@@ -8,7 +8,10 @@ import { firstWhere } from '../../common/first-where.js'
 /** Messages up to this timestamp are at least this old. */
 export type AgeMark = readonly [upTo: Timestamp, ageMs: number]
 
-/** A longer gap is not elapsed time: the machine or process stalled, or the monotonic clock jumped. */
+/**
+ * A longer gap between two samples does not count in full towards message ages: the machine or process has stalled, or
+ * the monotonic clock has jumped.
+ */
 const longestGapMs = 10_000
 /**
  * Ages may be underestimated by about this fraction. At this precision, a year of messages needs only a few hundred age
@@ -50,7 +53,7 @@ export class MessageAges {
     this.#thinOut()
   }
 
-  /** Drops the marks after `timestamp`, since a log truncation lets new messages reuse those timestamps. */
+  /** Forgets the ages recorded for timestamps after this one, since a log truncation lets new messages reuse them. */
   truncateTo(timestamp: Timestamp): void {
     this.#marks = this.#marks.filter(([upTo]) => upTo <= timestamp)
   }

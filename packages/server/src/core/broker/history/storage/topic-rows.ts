@@ -14,7 +14,10 @@ export interface TopicRow {
   readonly topic: string
   count: number
   bytes: number
-  /** Lower bounds for the end of the oldest chunk, so that expiry need not read the store. */
+  /**
+   * Lower bounds for the index and timestamp of the last message in the topic's oldest chunk. They let expiry check the
+   * topic without reading the store.
+   */
   oldestIndex: LogIndex
   oldestTimestamp: Timestamp
   newestTimestamp: Timestamp
@@ -32,10 +35,14 @@ export interface TopicRow {
   reliableUpTo: Timestamp
   unreliableUpTo: Timestamp
   /**
-   * Totals of the oldest chunks that have been reduced to the messages that MQTT sessions or leases need. Not stored.
+   * Totals of the topic's oldest chunks that were stripped down to the messages that MQTT sessions or unfinished
+   * consumer group jobs need. Kept only in memory.
    */
   readonly thinned: { upTo: Timestamp; count: number; bytes: number }
-  /** No chunk holds messages from both sides of this timestamp. Not stored. */
+  /**
+   * The topic's chunks need no trimming at this timestamp, since none has messages both before and after it. Kept only
+   * in memory.
+   */
   trimmedUpTo: Timestamp
   /** When the topic's policy may next trim a chunk. Not stored. */
   nextCutMs: number
@@ -161,7 +168,11 @@ export class TopicRows {
     this.#count(this.#edit(chunk.topic), chunk, -1)
   }
 
-  /** @param matters whether a gap between two loss intervals should be kept open; see `coarsened` */
+  /**
+   * Records that messages of this topic were removed.
+   * @param matters whether the gap between two ranges of removed messages must be preserved when ranges are merged; see
+   * `coarsened`
+   */
   markRemoved(
     topic: string,
     loss: Loss,
@@ -191,7 +202,10 @@ export class TopicRows {
     this.bytes = this.count = this.filled = this.heapBytes = 0
   }
 
-  /** Caps the loss records at `end`, since later indexes belong to a different log. */
+  /**
+   * After a log truncation, caps the recorded indexes of removed messages at `end`, since other entries will reuse the
+   * later indexes.
+   */
   truncateTo(end: LogIndex): void {
     for (const row of this.withRemovals) {
       if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end

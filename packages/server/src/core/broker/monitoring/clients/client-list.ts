@@ -123,8 +123,8 @@ export function* summariesOf(needs: QueryParts, clients: readonly KnownClient[])
 }
 
 /**
- * An up-to-date client is visited immediately, since keeping its summary until the end would lengthen garbage
- * collections.
+ * Passes each client's summary to `visit`, in any order. Clients with no messages to count are passed at once, since
+ * keeping their summaries until the end would lengthen garbage collections.
  */
 function* summarise(
   needs: QueryParts,

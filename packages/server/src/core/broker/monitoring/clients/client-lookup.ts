@@ -151,9 +151,9 @@ function pastOf(
 }
 
 /**
- * The client's last disconnect. Of the records that servers keep in memory, only the most recently opened connection
- * counts, since a stalled server may close an older one late. Such a record is more detailed than the log's, so it wins
- * even if the log's is up to a second later.
+ * Picks the client's last disconnect from the records in the log and in servers' memory. Among those in memory, only
+ * the most recently opened connection counts, since a stalled server may close an older one late. A record in memory is
+ * more detailed, so it wins even if the log's is up to a second later.
  */
 function lastOf(past: readonly PastConnection[]): Disconnection | undefined {
   const newest = Math.max(...past.map(({ openedMs = 0 }) => openedMs))

@@ -116,7 +116,7 @@ function delaysOf(
       code: 'socket-full',
       info: 'its socket buffer is full: the client reads more slowly than messages arrive',
     })
-  // A QoS 0 message needs no slot in the window, but it does not overtake messages that are waiting for one.
+  // The in-flight limit does not apply to a QoS 0 message, but such a message still waits behind queued ones.
   if (view.isWindowFull === true && (best.qos !== 0 || view.queued > 0))
     delays.push({
       code: 'window-full',
@@ -168,7 +168,10 @@ function whyNoMatch(
   return { code: 'no-filter', filter, info }
 }
 
-/** The length of the part that differs, once the wildcards are filled in from the topic. Case and empty levels do not count. */
+/**
+ * How much a filter differs from a topic, from 0 to 1, once its wildcards are filled in from the topic. Case and empty
+ * levels are ignored.
+ */
 function distanceOf(filter: string, topic: string): number {
   const levelsOf = (name: string): string[] =>
     name

@@ -12,7 +12,7 @@ const maxChanges = 8
 
 /** Evaluates past ACLs for one operator query. Create a new instance for each query. */
 export class PastRights {
-  /** Up to this index the rules are not examined. */
+  /** The ACLs for messages up to this log index are not evaluated, because too many changes have followed. */
   readonly unknownUpTo: LogIndex
   /** The periods between the most recent ACL changes, oldest first, excluding the current period. */
   readonly #periods: { readonly interval: Interval; rules?: AccessRules }[]

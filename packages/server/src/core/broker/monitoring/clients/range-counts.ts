@@ -33,7 +33,9 @@ export const tallyOf = (subject: Subject, ranges: readonly FilterRange[] = []): 
 /** A set of log indexes that grows at its end. */
 class IndexSet {
   readonly #lasts: LogIndex[] = []
-  /** The size of the set up to each index in `#lasts`. */
+  /**
+   * `#lasts` has the last index of each contiguous range. This has the number of indexes in the set up to that point.
+   */
   readonly #sums: number[] = []
 
   add(index: LogIndex, count = 1): void {
@@ -68,7 +70,7 @@ interface FilterMessages {
   readonly topics: TopicMessages[]
 }
 
-/** The parts of these ranges in which the tally's subject may read this topic. */
+/** Returns the parts of these log ranges in which the ACLs let the client read this topic. */
 type AllowedOf = (topic: string, ranges: readonly FilterRange[]) => readonly Interval[]
 
 export function* countRanges(parts: HistoryParts, all: readonly Tally[]): Job<void> {
@@ -152,7 +154,7 @@ function* countInLog(
   })
 }
 
-/** Whether this server has evicted any of the tally's messages. Other servers are not asked. */
+/** Whether this server has evicted any of the messages that are being counted. Other servers are not asked. */
 function hasMissed({ openReader }: HistoryParts, { ranges }: Tally, [after, upTo]: Interval): boolean {
   const old = ranges.filter((range) => range.after < upTo)
   const filters = [...new Set(old.map(({ filter }) => filter))].filter((filter) => filter !== broadcastFilter)
