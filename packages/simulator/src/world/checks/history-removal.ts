@@ -96,9 +96,17 @@ export class HistoryRemoval extends Checker {
    * kept it there.
    */
   mayReappear(entries: Entries, key: string, topic: string): boolean {
+    if (this.#undoneChange(entries, topic) === undefined) return false
+    // The final log may never show a limit in force that applied on the side which later rejoined.
+    const changes = this.run.shadow.policyChanges
+    const exceededOnItsSide = ({ epoch }: Entries[number], k: number): boolean => {
+      const messages = entries.filter((it) => it.isActivity && it.epoch === epoch)
+      const policies = changes.slice(0, k + 1).filter((it) => it.epoch === epoch)
+      return beyondCounts([...messages, ...policies], topic).has(key)
+    }
     return (
-      this.#undoneChange(entries, topic) !== undefined &&
-      entries.some(({ kind }, k) => kind === 'policy' && beyondCounts(entries.slice(0, k), topic).has(key))
+      entries.some(({ kind }, k) => kind === 'policy' && beyondCounts(entries.slice(0, k), topic).has(key)) ||
+      changes.some(exceededOnItsSide)
     )
   }
 
