@@ -204,7 +204,7 @@ export class PersistentSessions extends SessionRows {
         if (isHolder && operation.keepsFormer === true) this.#keepFormer(index, key, filter, operation.at)
         const after = this.get(key, 's', filter)?.after ?? commonIndex(this.needs.log, operation.at, index)
         const options = { qos, noLocal, retainAsPublished, identifier, after }
-        // Reuse the previous row object if it is equal, since the filters of one SUBSCRIBE usually have the same
+        // Reuse the previous row object if it is equal, since the filters of one subscribe request usually have the same
         // options.
         if (!isSameRow(this.#lastRow, options)) this.#lastRow = defined(options)
         if (isHolder) this.set(index, key, ['s', filter], this.#lastRow)
