@@ -4,7 +4,7 @@ FROM node:20-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # Packs what would be published, so that the image holds no sources, tests or development packages.
-RUN npm ci && npm run build && mkdir /packages && npm pack --ignore-scripts --pack-destination /packages --workspaces \
+RUN npm ci && mkdir /packages && npm pack --ignore-scripts --pack-destination /packages --workspaces \
   && npm install --global --prefix /app --omit=dev /packages/*.tgz
 
 FROM node:20-bookworm-slim

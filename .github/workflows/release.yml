@@ -28,7 +28,7 @@ jobs:
         with:
           node-version: 20
       - run: npm ci
-      - run: npx lerna publish from-git --yes
+      - run: npm run lerna -- publish from-git --yes
       - run: node scripts/prepare-release.js notes | gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file -
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,5 +1,5 @@
 /** Bundles the compiler's output in `dist` into the static site `dist/site`. Part of `npm run build`. */
-import { build } from 'esbuild'
+import { build, transform } from 'esbuild'
 import {
   cpSync,
   existsSync,
@@ -11,9 +11,9 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs'
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { minify } from 'terser'
 import * as coreOptions from '../server/dist/core/options.js'
 
 const here = fileURLToPath(new URL('.', import.meta.url))
@@ -150,10 +150,12 @@ function sourceOf(value) {
 /** Marks JWP's modules as free of side effects, so that unused ones are dropped. */
 const onlyDefinitions = {
   name: 'only-definitions',
-  setup({ onResolve, resolve }) {
-    onResolve({ filter: /^(@jwp\/|\.)/ }, async ({ path, pluginData, ...how }) => {
-      if (pluginData === 'resolving' || how.kind === 'entry-point') return undefined
-      return { ...(await resolve(path, { ...how, pluginData: 'resolving' })), sideEffects: false }
+  setup({ onResolve }) {
+    onResolve({ filter: /^(@jwp\/|\.)/ }, ({ path, kind, resolveDir }) => {
+      if (kind === 'entry-point') return undefined
+      // Asking esbuild to resolve each import would make the build several times slower.
+      const file = path.startsWith('.') ? resolve(resolveDir, path) : fileURLToPath(import.meta.resolve(path))
+      return { path: file, sideEffects: false }
     })
   },
 }
@@ -216,15 +218,29 @@ function isNew() {
   return files.every((file) => statSync(here + file).mtimeMs < statSync(made).mtimeMs)
 }
 
+/** The declarations of JavaScript's and the browser's built-in objects, without their comments. */
+function builtInDeclarations() {
+  const folder = new URL('.', import.meta.resolve('typescript'))
+  return readdirSync(folder)
+    .filter((file) => /^lib\.(es|dom|webworker).*\.d\.ts$/.test(file))
+    .map((file) => readFileSync(new URL(file, folder), 'utf8').replace(/\/\*[^]*?\*\//g, ''))
+    .join('\n')
+}
+
 /**
- * Mangles the simulation's property names, except those that the page uses or that appear in strings. A test compares
- * the result with unmodified servers.
+ * Mangles the simulation's property names, except those that are built in, that the page uses or that appear in
+ * strings. A test compares the result with unmodified servers.
  */
-function mangledBeside(page, world) {
+async function mangled(world, page) {
   const texts = [...world.matchAll(/["'`]([A-Za-z_$][\w$]*)["'`]/g)].map(([, word]) => word)
-  return {
-    properties: { keep_quoted: true, reserved: [...new Set([...texts, ...page.match(/[A-Za-z_$][\w$]*/g)])] },
-  }
+  const reserved = new Set([...texts, ...`${page} ${builtInDeclarations()}`.match(/[A-Za-z_$][\w$]*/g)])
+  const { code } = await transform(world, {
+    minify: true,
+    target: 'es2023',
+    mangleProps: /./,
+    mangleCache: Object.fromEntries([...reserved].map((name) => [name, false])),
+  })
+  return code
 }
 
 async function make() {
@@ -242,13 +258,8 @@ async function make() {
   for (const folder of ['play/without', 'tree']) mkdirSync(`${site}/${folder}`, { recursive: true })
   cpSync(`${here}static`, site, { recursive: true })
   const page = parts.find(({ to }) => to === 'play/play.js').code
-  for (const { to, code } of parts) {
-    // Minify further the scripts that every visitor loads.
-    const isSqueezed = to in bundles && to.endsWith('.js')
-    const mangle = to === 'play/world.js' ? mangledBeside(page, code) : true
-    const squeezed = isSqueezed ? (await minify(code, { compress: { passes: 2 }, mangle })).code : code
-    writeFileSync(`${site}/${to}`, squeezed)
-  }
+  for (const { to, code } of parts)
+    writeFileSync(`${site}/${to}`, to === 'play/world.js' ? await mangled(code, page) : code)
   writeFileSync(made, pages.map(weigh).join(''))
   utimesSync(made, begunMs / 1000, begunMs / 1000)
 }

@@ -197,6 +197,10 @@ test('the CI script stops after a failed build, and fails if a suite prints no t
     status: 1,
     end: ['FAILED npm ci', 'type error', '0 passed, 1 failed'],
   })
+  t.deepEqual(runGate(t, `'run build:all') echo type error in a test; exit 2;;`), {
+    status: 1,
+    end: ['FAILED npm run build:all', 'type error in a test', '0 passed, 1 failed'],
+  })
   t.deepEqual(runGate(t, 'test) echo killed;;'), {
     status: 1,
     end: ['FAILED npm test', 'killed', 'FLAKY smoke › heals', '2 passed, 1 failed'],

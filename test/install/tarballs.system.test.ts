@@ -58,7 +58,7 @@ test('the packages install from tarballs, run, and have their types', async (t) 
   const program =
     "import { connect, type Connection } from '@jwp/client'\nexport const open = (): Promise<Connection> => connect({ servers: ['localhost:1'] })\n"
   writeFileSync(join(home, 'program.ts'), program)
-  const tsc = join(root, 'node_modules/typescript/bin/tsc')
+  const tsc = join(root, 'node_modules/@typescript/native/bin/tsc')
   const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')]
   for (const [module, resolution] of [
     ['node16', 'node16'],

@@ -6,9 +6,10 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
+import { registryEnvironment } from '../support/registry.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
-const lerna = join(root, 'node_modules/lerna/dist/cli.js')
+const lerna = join(root, 'scripts/release/node_modules/lerna/dist/cli.js')
 const packages = readdirSync(join(root, 'packages'), { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name)
@@ -67,6 +68,15 @@ class Repository {
     return readFileSync(join(this.folder, file), 'utf8')
   }
 }
+
+test.before('npm run lerna installs lerna and starts it', async (t) => {
+  t.timeout(900_000)
+  const { stdout } = await promisify(execFile)('npm', ['run', 'lerna', '--', '--version'], {
+    cwd: root,
+    env: { ...registryEnvironment, npm_config_prefer_offline: 'true' },
+  })
+  t.regex(stdout, /^\d+\.\d+\.\d+$/m)
+})
 
 test('lerna versions all packages, updates the related files, and passes a dry-run publish', async (t) => {
   const repository = new Repository(t)
