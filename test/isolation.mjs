@@ -1,5 +1,5 @@
 // Loaded into each test process, so that a result depends neither on the developer's shell nor on other tests.
-// ava has no settings for the serial execution and the per-test timeout below, so this file patches its internals.
+// ava has no settings for the order of execution and the per-test timeout below, so this file patches its internals.
 // test/gate fails if an ava upgrade breaks the patches.
 import { startsProcesses } from './reruns.mjs'
 
@@ -17,6 +17,28 @@ const { start } = Runner.prototype
 Runner.prototype.start = function () {
   this.serial ||= startsProcesses(this.file)
   return start.call(this)
+}
+
+// Run the files of a group (see grouping.mjs) one after another, so that a busy test cannot delay another file's timers.
+const memberOfTitle = new Map()
+let declaringMember = 0
+export const endMember = () => declaringMember++
+
+const { emit, runTest } = Runner.prototype
+Runner.prototype.emit = function (name, event) {
+  if (event?.type === 'declared-test') memberOfTitle.set(event.title, declaringMember)
+  return emit.call(this, name, event)
+}
+
+const started = []
+let runningMember
+let earlierMembers
+// ava starts tests in the order of their declaration.
+Runner.prototype.runTest = function (task, context) {
+  const member = memberOfTitle.get(task.title)
+  if (member !== runningMember) [runningMember, earlierMembers] = [member, Promise.allSettled(started)]
+  started.push(earlierMembers.then(() => runTest.call(this, task, context)))
+  return started.at(-1)
 }
 
 // A wait without a deadline fails its own test, whose teardown then shows the logs. `t.timeout()` overrides the limit.

@@ -9,15 +9,20 @@ const launchers = /^(node:child_process|playwright-core)$|\/(subprocess|(check|e
 
 const importsOf = (file) => [...readFileSync(file, 'utf8').matchAll(importLines)].map(([, name]) => name)
 
-/** Whether the file, or a test helper that it imports, imports something that starts processes. */
-export function startsProcesses(file, seen = new Set()) {
-  if (seen.has(file) || !existsSync(file)) return false
-  seen.add(file)
-  return importsOf(file).some(
-    (name) =>
-      launchers.test(name) || (name.startsWith('.') && startsProcesses(resolve(dirname(file), name), seen)),
-  )
+/** The file, and the test helpers that it imports directly or indirectly. */
+export function withHelpers(file) {
+  const files = new Set([file].filter(existsSync))
+  for (const each of files)
+    for (const name of importsOf(each)) {
+      const path = resolve(dirname(each), name)
+      if (name.startsWith('.') && existsSync(path)) files.add(path)
+    }
+  return [...files]
 }
+
+/** Whether the file or one of its helpers imports something that starts processes. */
+export const startsProcesses = (file) =>
+  withHelpers(file).some((each) => importsOf(each).some((name) => launchers.test(name)))
 
 /** @param file the absolute path of a compiled test file */
 export const mayRerun = (file) =>

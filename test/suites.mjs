@@ -7,9 +7,12 @@ const systemTests = '**/*.system.test.js'
 export const suites = {
   /** `npm test`: needs only Node and git. */
   quick: { files: ['**/*.test.js', `!${systemTests}`], programs: {} },
-  /** The system tests that `.ci/run` includes: at most five files with real processes, which need only Node. */
+  /** The few system tests that `.ci/run` includes: compatibility, the README and failovers. They need only Node. */
   smoke: {
     files: [
+      'test/dist/released-data/released-data.system.test.js',
+      'test/dist/released/surface.system.test.js',
+      'test/dist/docs/readme.system.test.js',
       'test/dist/scenarios/j2-j3-two-inner-servers-die.system.test.js',
       'test/dist/scenarios/j5-second-first-and-root-die.system.test.js',
       'test/dist/scenarios/mqtt-devices.system.test.js',

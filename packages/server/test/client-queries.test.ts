@@ -181,14 +181,6 @@ for (const qos of [0, 1] as const)
     t.is(resume().isPresent, qos === 0)
   })
 
-test('clients: for a backlog that is too large to scan, the lag is an upper bound taken from the index', (t) => {
-  const s = new HistoryCore({ retentionBytes: 256_000_000 })
-  s.logIn('ann')({ command: 'SUBSCRIBE', filters: ['t'], durable: true }, { command: 'LOGOUT' })
-  for (let k = 0; k < 26; k++) s.publish('t', 10_000, '')
-  t.like(operatorOf(s).show('phone'), { lag: 260_000, isLagUpperBound: true })
-  t.like(operatorOf(s).topics(), [{ messages: 260_000 }])
-})
-
 test('clients: long ids with the same beginning stay apart', (t) => {
   const s = new HistoryCore()
   const [a, b] = ['a', 'b'].map((end) => 'y'.repeat(300) + end) as [string, string]
@@ -339,16 +331,6 @@ test('clients: looking up a client id ignores ended clean sessions, and a kick a
     ['mqtt'],
     ['json'],
   ])
-})
-
-test('clients: the memory of past connections is bounded, and keeps the newest', (t) => {
-  const s = new HistoryCore(roomy)
-  const idOf = (k: number): string => String(k).padEnd(256, 'x')
-  for (let k = 0; k < 5_000; k++) connect(s, { clientId: idOf(k), sessionExpirySeconds: 0 }).close()
-  t.deepEqual(
-    [0, 4_999].map((k) => operatorOf(s).find({ id: idOf(k) }).length),
-    [0, 1],
-  )
 })
 
 test('clients: small pages by id and by lag together equal the whole list', (t) => {

@@ -127,9 +127,10 @@ test('log entries that KeptRuns copies into compact buffers keep their topics, r
   for (const run of runs) {
     kept.append(run)
     kept.compact(kept.last - 2)
-    if (kept.last === 3_000) t.deepEqual(entriesIn(kept.dropTo(2_500)), entriesIn(runs.slice(0, 2_500)))
+    if (kept.last === 3_000)
+      t.true(isDeepStrictEqual(entriesIn(kept.dropTo(2_500)), entriesIn(runs.slice(0, 2_500))))
   }
   t.not(kept.runFrom(4_002, 4_002).bytes, runs[4_001]!.bytes)
   t.is(kept.runFrom(4_005, 4_005), runs[4_004]!, 'a long run stays as it is')
-  t.deepEqual(entriesIn(kept.dropTo(5_000)), entriesIn(runs.slice(2_500)))
+  t.true(isDeepStrictEqual(entriesIn(kept.dropTo(5_000)), entriesIn(runs.slice(2_500))))
 })

@@ -1,6 +1,6 @@
 /** Work for thousands of connections is spread over turns. */
 import test from 'ava'
-import { HistoryCore, mebibyte, range } from './support/history-core.js'
+import { HistoryCore, range } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
 
 const count = 1_100
@@ -57,18 +57,4 @@ test("a batch moved to the archive covers at most 1,024 topics, and stores each 
   const perBatch = new Map<number, number>()
   for (const { batch } of chunksOf(2_000)) perBatch.set(batch.to, (perBatch.get(batch.to) ?? 0) + 1)
   t.is(Math.max(...perBatch.values()), 1_024)
-})
-
-test('a history with too many small topics evicts some of them whole, and the other sessions lose nothing', (t) => {
-  const s = new HistoryCore({ historyBytes: 4 * mebibyte })
-  const topics = range(0, 1_500).map((k) => `dev/${k}`)
-  for (const topic of topics) s.offlineSession(topic)
-  const publish = s.mqttPublisher()
-  for (let at = 0; at < topics.length; at += 100)
-    for (const text of ['first', 'second']) publish(1, topics.slice(at, at + 100), text)
-  s.publish('other', 100)
-  const sample = topics.filter((_, k) => k % 30 === 0).map((topic) => s.resumeSession(topic))
-  const present = sample.filter(({ isPresent }) => isPresent)
-  t.true(present.length >= 35 && present.length < 50, `${present.length} of 50`)
-  for (const { texts } of present) t.deepEqual(texts, ['first', 'second'])
 })

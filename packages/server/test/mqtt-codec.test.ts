@@ -8,8 +8,11 @@ import { encodePackets } from '#dist/shell/protocols/mqtt/encoder.js'
 import { platform } from './support/make-core.js'
 
 const limit = 100_000
-const bytesOf = (random: Random, length: number) =>
-  Buffer.from(Array.from({ length }, () => random.below(256)))
+function bytesOf(random: Random, length: number): Buffer {
+  const bytes = Buffer.alloc(length)
+  for (let at = 0; at < length; at++) bytes[at] = random.below(256)
+  return bytes
+}
 const connectIn = (protocolVersion: 4 | 5) =>
   generate({
     cmd: 'connect',

@@ -34,6 +34,9 @@ export async function serve(
   t.teardown(() => {
     server.kill()
   })
+  // A client that logs in before the root's first entry gets an extra line, EPOCH, at an unpredictable moment.
+  if (options.remote === undefined)
+    await eventually('the root has begun its log', () => server.status().log.applied > 0 || undefined)
   return server
 }
 

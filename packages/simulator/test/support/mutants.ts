@@ -35,7 +35,8 @@ export const maxRuns = 300
  * - Keeping entries that a child still needs: otherwise it gets a snapshot, and its clients an avoidable gap.
  * - Not attaching a server that has more log than the tree: a `skip` would report the avoidable loss.
  * - Ignoring stale clock replies: none can be above the log's last timestamp and be used twice.
- * - Pausing a live stream during a replay: simulated replays finish in one turn. Tested with a real server (replay-limits.test.ts).
+ * - Pausing a live stream during a replay: simulated replays finish in one turn. Tested with a real server
+ *   (replay-limits.system.test.ts).
  */
 export const mutants: readonly Mutant[] = [
   ...accountsMutants,

@@ -9,6 +9,7 @@ import { MemoryHistoryStore } from '@jwp/server/core'
 import { Archive } from '#dist/core/broker/history/storage/archive.js'
 import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
 import { LostTopics, mayReadIn } from '#dist/core/broker/history/loss/lost-topics.js'
+import { HistoryCore, mebibyte, range } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
 import { partial } from './support/partial.js'
 
@@ -164,4 +165,18 @@ test('the record of which filters lost messages survives a restart and a history
   t.deepEqual(lossesIn(archive), [false, false, true, true])
   importPart(partial({ archive, log, policies }), { ...part, tracked: undefined, byName: undefined }, [])
   t.deepEqual(lossesIn(archive), [true, true, true, true])
+})
+
+test('a history with too many small topics evicts some of them whole, and the other sessions lose nothing', (t) => {
+  const s = new HistoryCore({ historyBytes: 4 * mebibyte })
+  const topics = range(0, 1_500).map((k) => `dev/${k}`)
+  for (const topic of topics) s.offlineSession(topic)
+  const publish = s.mqttPublisher()
+  for (let at = 0; at < topics.length; at += 100)
+    for (const text of ['first', 'second']) publish(1, topics.slice(at, at + 100), text)
+  s.publish('other', 100)
+  const sample = topics.filter((_, k) => k % 30 === 0).map((topic) => s.resumeSession(topic))
+  const present = sample.filter(({ isPresent }) => isPresent)
+  t.true(present.length >= 35 && present.length < 50, `${present.length} of 50`)
+  for (const { texts } of present) t.deepEqual(texts, ['first', 'second'])
 })

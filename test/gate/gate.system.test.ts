@@ -61,8 +61,7 @@ test('a process-spawning test file that fails and then passes its rerun is repor
     t,
     {
       'test/dist/cluster.js': startsProcesses,
-      // The runner groups synchronous test files into one process. The file `asserts` is synchronous, but imports a
-      // helper that starts processes, so it must not be grouped with `steady`.
+      // The file `asserts` imports a helper that starts processes, so it must not share a process with `steady`.
       ...testFile('asserts', `import './cluster.js'\n${failsOnce}\ntest('other', (t) => t.pass())`),
       ...testFile(
         'dies',
@@ -128,6 +127,40 @@ test("tests that start processes run one at a time, without JWP's environment va
     ...testFile('unit', overlap(true)),
   })
   t.like(run, { status: 0, counts: '4 passed, 0 failed', reruns: [] })
+})
+
+test('files that share a process run one after another, each with its tests at once', (t) => {
+  const overlap = (name: string) =>
+    testFile(
+      name,
+      `import { running, seen } from './state.js'
+      for (const title of ['${name} 1', '${name} 2'])
+        test(title, async (t) => {
+          running.add(title)
+          await new Promise(setImmediate)
+          seen.push([...running].join())
+          await new Promise(setImmediate)
+          running.delete(title)
+          t.deepEqual(seen, ['a 1,a 2', 'a 1,a 2', ...('${name}' === 'b' ? ['b 1,b 2', 'b 1,b 2'] : [])])
+        })`,
+    )
+  const run = runTests(
+    t,
+    {
+      'test/dist/state.js': 'export const running = new Set(), seen = []',
+      ...overlap('a'),
+      ...testFile('a2', `test('fails', async (t) => t.fail())`),
+      // These two would break the group.
+      ...testFile(
+        'a3',
+        `test.beforeEach((t) => t.regex(t.title, /hooked/))\ntest('hooked', (t) => t.pass())`,
+      ),
+      ...testFile('a4', `await new Promise(setImmediate)\ntest('late', (t) => t.pass())`),
+      ...overlap('b'),
+    },
+    ...['--suite', 'quick'],
+  )
+  t.like(run, { counts: '6 passed, 1 failed', verdicts: ['FAILED test/dist/grouped/test-1.test.js › fails'] })
 })
 
 test('a wait without a deadline fails its own test, and later tests run', (t) => {
