@@ -98,7 +98,7 @@ test.serial('the live page reports the death of its own server, and links to ano
   const other = page.getByRole('alert').getByRole('link')
   await other.click()
   await server(page, `Server localhost:${cluster.server('b').port}, the root, 0 clients`).waitFor()
-  t.is(new URL(page.url()).port, String(cluster.server('b').port))
+  await t.notThrowsAsync(page.waitForURL(({ port }) => port === String(cluster.server('b').port)))
 })
 
 test.serial(
@@ -124,7 +124,8 @@ test.serial(
     const address = asked.printed().trim()
     const { page: led, faults } = await open(browser, address)
     await untilHealthy(led)
-    t.is(led.url(), `http://localhost:${port}/tree`, 'the code does not stay in the address')
+    // The code does not stay in the address.
+    await led.waitForURL(`http://localhost:${port}/tree`)
     await led.reload()
     await untilHealthy(led)
     t.deepEqual(faults, [])

@@ -93,7 +93,8 @@ test.serial('the views work behind a proxy under a sub-path', async (t) => {
   await link(page, 'lamp').click()
   await link(page, 'lamps/#').click()
   await page.getByText('0 matching topics').waitFor()
-  t.is(page.url(), `https://localhost:${port}/jwp/tree#topics?filter=lamps/%23`)
+  const expected = `https://localhost:${port}/jwp/tree#topics?filter=lamps/%23`
+  await t.notThrowsAsync(page.waitForURL(({ href }) => href === expected))
 })
 
 test.serial(

@@ -16,7 +16,7 @@ import { button, go, link, openAsOperator, region, startCluster, startFleet } fr
 const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 const phone = { ...views.phone, viewport: { width: 375, height: 740 } }
 
-const hashOf = (page: Page): string => new URL(page.url()).hash
+const hasHash = (page: Page, hash: string) => page.waitForURL((url) => url.hash === hash)
 const hasFocus = (locator: Locator) => locator.and(locator.page().locator(':focus')).waitFor()
 const widthOf = (page: Page) => page.evaluate('document.documentElement.scrollWidth')
 
@@ -55,7 +55,7 @@ test.serial('an operator finds, inspects and kicks a lagging client with the key
   await page.getByText('1 client', { exact: true }).waitFor()
   await pressByKeyboard(link(page, 'gateway-leeds'))
   await hasFocus(page.getByRole('heading', { name: 'Client gateway-leeds' }))
-  t.is(hashOf(page), '#clients?sort=lag&search=gate&id=gateway-leeds&user=devices')
+  await hasHash(page, '#clients?sort=lag&search=gate&id=gateway-leeds&user=devices')
   const card = region(page, 'Client gateway-leeds')
   for (const text of ['8 of 8', 'fleet/+/+/telemetry', 'denied by an ACL rule', 'gateways/leeds/status'])
     await card.getByText(text).waitFor()
@@ -105,7 +105,7 @@ test.serial(
     for (const level of ['fleet', 'york', 'pump-01']) await pressByKeyboard(button(page, level))
     await pressByKeyboard(link(page, 'state'))
     const topic = 'fleet/york/pump-01/state'
-    t.is(hashOf(page), `#topics?topic=${topic}`)
+    await hasHash(page, `#topics?topic=${topic}`)
     await page.reload()
     await link(page, 'state').waitFor()
     const card = region(page, `Topic ${topic}`)
@@ -163,7 +163,7 @@ test.serial(
     const { page, faults } = await openAsOperator(await startChromium(t), a, '#groups')
     await page.getByRole('row', { name: 'reports jobs/reports 1 5 1 0 0' }).waitFor()
     await pressByKeyboard(link(page, 'invoices'))
-    t.is(hashOf(page), '#groups?group=invoices')
+    await hasHash(page, '#groups?group=invoices')
     await page.getByRole('row', { name: 'billing b 0 of 4' }).waitFor()
     await page.getByText('Failed after 2 attempts: no VAT number for order 7002').waitFor()
     jobs.isBroken = false
