@@ -29,6 +29,8 @@ export interface Manifest {
   readonly hasLevel4?: boolean
   /** The feature level is 5, with the dead letters of `level-5.ts`. */
   readonly hasLevel5?: boolean
+  /** The feature level is 6, with the data of `level-6.ts`. This is the LOGIN_SUCCESS of its expired publisher. */
+  readonly expiredLogin?: Line | undefined
   /** The result of `connection.save()`, taken before the first message in `delivered`. */
   readonly savedSession?: string | undefined
 }

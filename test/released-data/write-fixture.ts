@@ -2,18 +2,19 @@
  * Writes one fixture by running a built checkout of a release:
  *
  *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup]
- *       [--level-2] [--level-3] [--level-4] [--level-5]
+ *       [--level-2] [--level-3] [--level-4] [--level-5] [--level-6]
  *
- * | NAME                  | CHECKOUT | flags                               |
- * | format-1-clean        | fe26327  |                                     |
- * | format-1-killed       | fe26327  | --kill                              |
- * | format-1-cluster      | fe26327  | --kill --cluster                    |
- * | format-5              | b8ee1cac | --kill --cluster --topics           |
- * | backup-2              | 244615e6 | --topics --backup                   |
- * | format-6-and-backup-3 | cc1a9ffd | all up to --level-2                 |
- * | format-7-and-backup-4 | 2d5258b8 | all up to --level-3                 |
- * | format-8-and-backup-5 | 885565d1 | all up to --level-4                 |
- * | format-9-and-backup-6 | 873154ce | all                                 |
+ * | NAME                   | CHECKOUT | flags                               |
+ * | format-1-clean         | fe26327  |                                     |
+ * | format-1-killed        | fe26327  | --kill                              |
+ * | format-1-cluster       | fe26327  | --kill --cluster                    |
+ * | format-5               | b8ee1cac | --kill --cluster --topics           |
+ * | backup-2               | 244615e6 | --topics --backup                   |
+ * | format-6-and-backup-3  | cc1a9ffd | all up to --level-2                 |
+ * | format-7-and-backup-4  | 2d5258b8 | all up to --level-3                 |
+ * | format-8-and-backup-5  | 885565d1 | all up to --level-4                 |
+ * | format-9-and-backup-6  | 873154ce | all up to --level-5                 |
+ * | format-10-and-backup-7 | fde71e2d | all                                 |
  */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -30,6 +31,7 @@ import { fixtures, keepEverything, pack } from './fixture.js'
 import { writeLevel3 } from './level-3.js'
 import { writeLevel4 } from './level-4.js'
 import { writeLevel5 } from './level-5.js'
+import { writeExpiredPublisher, writeLevel6, writeWatermark } from './level-6.js'
 
 const flag = { type: 'boolean', default: false } as const
 const { values: flags, positionals } = parseArgs({
@@ -43,6 +45,7 @@ const { values: flags, positionals } = parseArgs({
     'level-3': flag,
     'level-4': flag,
     'level-5': flag,
+    'level-6': flag,
   },
 })
 const [checkout, name] = positionals
@@ -110,15 +113,26 @@ async function writeFixture(name: string): Promise<void> {
 
   // Run the servers with a short retention first. Ann's registration is then dropped from the log, and her account
   // exists only in the stored state tables.
-  await startServers(['--retention-age', '1s', ...(flags['level-3'] ? ['--backlog-age', '36500d'] : [])])
+  await startServers([
+    '--retention-age',
+    '1s',
+    ...(flags['level-3'] ? ['--backlog-age', '36500d'] : []),
+    ...(flags['level-6'] ? ['--session-lifetime', '3s'] : []),
+  ])
   await register('ann')
   if (flags['level-3']) {
-    await jwp('level', flags['level-5'] ? '5' : '3')
+    await jwp('level', flags['level-6'] ? '6' : flags['level-5'] ? '5' : '3')
     await writeLevel3(context, cluster.server(home).port, jwp, 'old')
   }
   if (flags['level-4']) await writeLevel4(jwp, 'old')
   if (flags['level-5']) await writeLevel5(cluster.server(home).port, 'old')
-  await until('the log is compacted', ({ log }) => log.first > log.last)
+  let expiredLogin: Line | undefined
+  if (flags['level-6']) {
+    await writeLevel6(context, cluster.server(home).port, jwp, 'old')
+    expiredLogin = await writeExpiredPublisher(context, cluster.server(home).port, jwp)
+  }
+  const { last } = (await cluster.status(home))!.log
+  await until('the log is compacted', ({ log }) => log.first > last)
   await stopServers()
 
   await startServers(keepEverything)
@@ -156,6 +170,10 @@ async function writeFixture(name: string): Promise<void> {
   if (flags['level-3']) await writeLevel3(context, cluster.server(home).port, jwp, 'new')
   if (flags['level-4']) await writeLevel4(jwp, 'new')
   if (flags['level-5']) await writeLevel5(cluster.server(home).port, 'new')
+  if (flags['level-6']) {
+    await writeLevel6(context, cluster.server(home).port, jwp, 'new')
+    await writeWatermark(context, cluster.server(home).port, jwp)
+  }
   let savedSession: string | undefined
   if (flags['level-2']) {
     const reader = await library.connect({ ...options, broadcasts: true })
@@ -207,6 +225,7 @@ async function writeFixture(name: string): Promise<void> {
     hasLevel3: flags['level-3'],
     hasLevel4: flags['level-4'],
     hasLevel5: flags['level-5'],
+    expiredLogin,
     savedSession,
   }
   pack(out, name, { servers, accounts, login, delivered, confirmed, queued, ...features })

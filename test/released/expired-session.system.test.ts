@@ -72,5 +72,5 @@ for (const commit of releases)
     `the client library of release ${commit} republishes no old message after its session has expired`,
     returns,
     commit,
-    commit === '873154ce',
+    releases.indexOf(commit) >= releases.indexOf('873154ce'),
   )

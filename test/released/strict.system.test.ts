@@ -1,4 +1,4 @@
-/** Strict mode needs only feature level 5, so a strict cluster on release 873154ce can be upgraded and rolled back. */
+/** Strict mode needs only feature level 5, so a strict cluster of a release can be upgraded and rolled back. */
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'
@@ -6,8 +6,8 @@ import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
-test.serial('rolling upgrade of a strict cluster and its clock from release 873154ce', async (t) => {
-  const released = { program: (await buildOf('873154ce')).jwp }
+const upgrade = test.macro(async (t, commit: string) => {
+  const released = { program: (await buildOf(commit)).jwp }
   const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string, version = {}) =>
     cluster.startServer(letter, parent, ['--strict', '--data', join(cluster.folder, letter)], version)
@@ -34,6 +34,7 @@ test.serial('rolling upgrade of a strict cluster and its clock from release 8731
   await workload.join('a', 'b', 'c')
   await workload.publishSteadily()
 
+  const { log: level } = (await cluster.status('a'))!.levels!
   await replace('b', 'a')
   await replace('c', 'a')
   await replace('a', 'b')
@@ -43,6 +44,9 @@ test.serial('rolling upgrade of a strict cluster and its clock from release 8731
   await cluster.startClock()
   await replace('b', 'c', released)
   await replace('c', 'b', released)
-  t.like(await cluster.status('a'), { levels: { log: 5 } })
+  t.like(await cluster.status('a'), { levels: { log: level } })
   await workload.assertDelivery()
 })
+
+for (const commit of ['873154ce', 'fde71e2d'])
+  test.serial(`rolling upgrade of a strict cluster and its clock from release ${commit}`, upgrade, commit)

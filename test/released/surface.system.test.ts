@@ -26,10 +26,7 @@ const released = (category: string): string[] => [
 const unchecked = new Set(categories)
 
 /** Exports that users need and that no release has yet. The next release makes them permanent. */
-const additions: Surface = {
-  '@jwp/client': ['MessageProperties'],
-  '@jwp/socket.io-adapter': ['ClusterAdapter', 'Emitter', 'createEmitter'],
-}
+const additions: Surface = {}
 
 /** These metrics and status fields come from /proc, so every release has provided them only on Linux. */
 const onlyOnLinux = [
@@ -159,13 +156,17 @@ test.serial('all released commands, flags, exit codes and environment variables 
     )
     .filter((file) => file.endsWith('.ts'))
   // A variable must appear as a whole string or a property name. A mention in a help text does not count.
-  expectAll(
-    t,
-    'env',
-    sources.flatMap(
-      (file) => readFileSync(file, 'utf8').match(/(?<=')JWP_\w+(?=')|(?<=^ *|\{ )JWP_\w+(?=[:,])/gm) ?? [],
-    ),
+  const named = sources.flatMap(
+    (file) => readFileSync(file, 'utf8').match(/(?<=')JWP_\w+(?=')|(?<=^ *|\{ )JWP_\w+(?=[:,])/gm) ?? [],
   )
+  // The other variables are derived from the flags of servers and clocks.
+  const { optionOf } = await fromCli<{ optionOf: (flag: Flag) => object | undefined }>('flags/flags-from.js')
+  const { variableOf } = await fromCli<{ variableOf: (option: object) => string }>('config/variables.js')
+  const derived = ['server', 'clock']
+    .flatMap((command) => Object.values(COMMANDS[command]!.flags!))
+    .flatMap((flag) => optionOf(flag) ?? [])
+    .map(variableOf)
+  expectAll(t, 'env', [...named, ...derived])
 })
 
 test.serial('a running cluster still has all released status fields, metrics and JSON output', async (t) => {
