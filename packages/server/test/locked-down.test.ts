@@ -191,7 +191,8 @@ test('replacing the HTTP token closes the streams opened with the old token, and
   const url = `http://127.0.0.1:${server.port}/events`
   const [withToken, without] = await Promise.all([fetch(`${url}?access_token=old`), fetch(url)])
   server.renew({ httpToken: 'new' })
-  await withToken.text()
+  // The server aborts the stream. Node 26 reports that as an error, and earlier versions as the end of the body.
+  await withToken.text().catch(() => undefined)
   t.regex(await (await fetch(`${url}?access_token=old`)).text(), /wrong token/)
   t.is(await statusOf(server, '/publish', 'Bearer new'), 200)
   let text = ''
