@@ -19,7 +19,7 @@ Runner.prototype.start = function () {
   return start.call(this)
 }
 
-// Run the files of a group (see grouping.mjs) one after another, so that a busy test cannot delay another file's timers.
+// Run a group's files (see grouping.mjs) one after another, so that a busy test cannot delay another file's timers.
 const memberOfTitle = new Map()
 let declaringMember = 0
 export const endMember = () => declaringMember++

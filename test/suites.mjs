@@ -11,10 +11,13 @@ export const suites = {
   smoke: {
     files: [
       'test/dist/released-data/released-data.system.test.js',
+      'test/dist/released-data/operator-files.system.test.js',
       'test/dist/released/surface.system.test.js',
       'test/dist/docs/readme.system.test.js',
       'test/dist/scenarios/j2-j3-two-inner-servers-die.system.test.js',
+      'test/dist/scenarios/j4-the-root-dies.system.test.js',
       'test/dist/scenarios/j5-second-first-and-root-die.system.test.js',
+      'test/dist/scenarios/j8-the-clock-dies-and-returns.system.test.js',
       'test/dist/scenarios/mqtt-devices.system.test.js',
       'test/dist/scenarios/d1-all-die-at-once.system.test.js',
     ],
