@@ -5,7 +5,13 @@
 import type { Namespace, Socket } from 'socket.io'
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import { Broadcasts, type Emit } from './broadcasts.js'
-import { emitOnServer, keepWhileJoining, recoveryDurationOf, selectSockets } from './internals.js'
+import {
+  emitOnServer,
+  hookConnects,
+  keepWhileJoining,
+  recoveryDurationOf,
+  selectSockets,
+} from './internals.js'
 import type { Link, Receiver } from './link.js'
 import type { Seen } from './merges.js'
 import { topicOf, type Command, type Entry, type Message, type Packet, type Target } from './messages.js'
@@ -56,6 +62,8 @@ export class JwpAdapter extends Adapter implements Receiver {
     this.#broadcasts = new Broadcasts(nsp, link, durationMs !== undefined)
     link.receivers.set(this.#topic, this)
     keepWhileJoining(nsp)
+    // The hook outlives this adapter if the program replaces it.
+    hookConnects(nsp, (socket) => nsp.adapter !== this || this.#admits(socket))
   }
 
   override async close(): Promise<void> {
@@ -159,12 +167,7 @@ export class JwpAdapter extends Adapter implements Receiver {
   /** The listeners of `join-room` may emit, so the session learns of a change before they do. */
   override addAll(id: string, rooms: Set<string>): void {
     const socket = this.nsp.sockets.get(id)
-    if (socket !== undefined && rooms.has(id)) this.#link.writer.connected(socket)
-    // The server is closing, and the client will try another.
-    if (this.#isClosed && rooms.has(id)) {
-      if (this.#link.hasLeft) this.#link.report('this server was closed: create a new one')
-      socket?.conn.close()
-    } else if (socket !== undefined) this.#recovery?.joined(socket, rooms)
+    if (socket !== undefined) this.#recovery?.joined(socket, rooms)
     void super.addAll(id, rooms)
   }
 
@@ -217,6 +220,15 @@ export class JwpAdapter extends Adapter implements Receiver {
     else if (message?.node === link.node) link.answer(message, [])
     else if (message?.kind === 'server-emit') this.#emitOnServer(message)
     else if (message !== undefined && 'to' in message) this.#applyToSockets(message, entry)
+  }
+
+  /** Whether a socket that has passed the middlewares may connect. If not, its client reconnects. */
+  #admits(socket: Socket): boolean {
+    const { writer, hasLeft, report } = this.#link
+    if (this.#isClosed && hasLeft) report('this server was closed: create a new one')
+    if (this.#isClosed || writer.isClosing(socket.conn)) return false
+    writer.connected(socket)
+    return this.#recovery?.admits(socket) ?? true
   }
 
   /** Applies another node's command. */

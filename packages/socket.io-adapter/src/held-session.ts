@@ -14,10 +14,14 @@ const [smallRooms, smallData] = [16, 1_000]
 export class HeldSession {
   /** The session's socket. Undefined during a recovery, until Socket.IO has connected the new socket. */
   socket: Socket | undefined
-  /** Until the socket connects: its `socket.data`, the replay's log position, and the missed events found so far. */
+  /**
+   * Until the socket connects: its `socket.data`, the replay's log position, the missed events found so far, and the
+   * rooms that the session has left since Socket.IO created the socket.
+   */
   data: unknown
   position: Point = [0]
   missed: unknown[][] = []
+  leftRooms: string[] = []
   /** The offset that the client presented when this node recovered the session, or 0 for a new session. */
   offset = 0
   isEnded = false

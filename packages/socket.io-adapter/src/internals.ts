@@ -17,6 +17,7 @@ interface PrivateSocket {
   packet: (packet: Packet, flags?: BroadcastFlags) => void
   ondisconnect: () => void
   notifyOutgoingListeners(packet: Packet): void
+  _cleanup(): void
 }
 
 interface PrivateAdapter {
@@ -26,6 +27,7 @@ interface PrivateAdapter {
 
 interface PrivateNamespace {
   _createSocket: (client: Socket['client'], auth: object) => Promise<Socket>
+  _doConnect: (socket: Socket, onConnected: unknown) => void
   _remove: (socket: Socket) => void
 }
 
@@ -131,6 +133,22 @@ export function hookLogins(
     const created = create.call(nsp, client, auth)
     created.then(onCreated, () => undefined)
     return created
+  }
+}
+
+/**
+ * Checks each socket after the middlewares, just before it connects. A refused socket is discarded, and its connection
+ * closed. Closing it any later in this step would leave the socket in its namespace for good, because Socket.IO ties a
+ * socket to its connection last.
+ */
+export function hookConnects(nsp: Namespace, admits: (socket: Socket) => boolean): void {
+  const hooked = nsp as unknown as PrivateNamespace
+  const { _doConnect: connect } = hooked
+  hooked._doConnect = (socket, onConnected): void => {
+    if (admits(socket)) return connect.call(nsp, socket, onConnected)
+    // The clean-up goes by id, which a later recovery of the same session shares.
+    if (!nsp.sockets.has(socket.id)) privateOf(socket)._cleanup()
+    socket.conn.close()
   }
 }
 

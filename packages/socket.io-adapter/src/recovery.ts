@@ -62,11 +62,31 @@ export class Recovery {
     return this.#merged.size === 0 ? sockets : sockets.filter(({ id }) => !this.#merged.get(id)?.hasSeen(raw))
   }
 
+  /**
+   * Brings a recovered socket's session up to date, just before the socket connects.
+   * @returns false if the session has ended while the socket was in a middleware
+   */
+  admits(socket: Socket): boolean {
+    if (!socket.recovered) return true
+    const held = this.#held.get(socket.id)
+    if (held === undefined || held.isEnded || held.socket !== undefined) return false
+    const { rooms } = held
+    const before = [...rooms.joined.keys()]
+    const events = this.#catchUp(held, held.position[0])
+    if (events === undefined || !this.#applyPending(socket, rooms)) {
+      void held.end()
+      return false
+    }
+    held.missed = held.missed.concat(events)
+    held.leftRooms = before.filter((room) => !rooms.joined.has(room))
+    return true
+  }
+
   joined(socket: Socket, rooms: Iterable<string>): void {
-    const known = this.#held.get(socket.id)
-    const held =
-      known?.socket === socket ? known : socket.recovered ? this.#resume(socket, known) : this.#begin(socket)
+    const held = this.#held.get(socket.id) ?? (socket.recovered ? undefined : this.#begin(socket))
+    // The session was released, and the socket is about to be disconnected.
     if (held === undefined) return void socket.conn.close()
+    if (held.socket === undefined) this.#resume(socket, held)
     for (const room of rooms) held.change('join', room, this.link.now)
   }
 
@@ -232,20 +252,14 @@ export class Recovery {
   }
 
   /** Live delivery begins now, so a recovered socket first gets what it has missed. */
-  #resume(socket: Socket, held: HeldSession | undefined): HeldSession | undefined {
-    if (held === undefined || held.isEnded) return undefined
-    const { joined } = held.rooms
-    const before = [...joined.keys()]
-    const events = this.#catchUp(held, held.position[0])
-    if (held.socket === undefined) this.#backlog.release()
+  #resume(socket: Socket, held: HeldSession): void {
+    this.#backlog.release()
     held.connected(socket, this.#refreshMs)
-    if (events === undefined || !this.#applyPending(socket, held.rooms)) return void held.end()
     if (held.rooms.hasMerged) this.#merged.set(socket.id, held.rooms)
-    for (const data of held.missed.splice(0).concat(events))
+    for (const data of held.missed.splice(0))
       this.link.writer.write(socket, encodePacket(socket.nsp, { type: eventPacket, data }))
-    for (const room of before) if (!joined.has(room)) void socket.leave(room)
-    void socket.join([...socket.rooms, ...joined.keys()])
-    return held
+    for (const room of held.leftRooms.splice(0)) void socket.leave(room)
+    void socket.join([...socket.rooms, ...held.rooms.joined.keys()])
   }
 
   /**

@@ -11,6 +11,8 @@ interface ConnectionState {
   awaitedSeq: number
   /** The last turn in which its transport was idle. */
   idleTurn: number
+  /** The program has closed it. It stays open until its last events are written. */
+  isClosing: boolean
 }
 
 /** The memory of a waiting packet, beyond its frames. */
@@ -30,7 +32,6 @@ export class Writer {
   ) {}
 
   connected(socket: Socket): void {
-    if (this.#bySocket.has(socket)) return
     const state = this.#byEngine.get(socket.conn) ?? this.#open(socket.conn)
     this.#bySocket.set(socket, state)
     hookSocket(
@@ -43,6 +44,10 @@ export class Writer {
       },
       () => this.mute(socket),
     )
+  }
+
+  isClosing(engine: Engine): boolean {
+    return this.#byEngine.get(engine)?.isClosing === true
   }
 
   /** Nothing more is written to this socket. */
@@ -90,9 +95,10 @@ export class Writer {
   }
 
   #open(engine: Engine): ConnectionState {
-    const state = { awaitedSeq: 0, idleTurn: 0 }
+    const state = { awaitedSeq: 0, idleTurn: 0, isClosing: false }
     let timer: NodeJS.Timeout | undefined
     hookEngine(engine, (close) => {
+      state.isClosing = true
       if (!this.order.isPending(state.awaitedSeq)) return close()
       if (timer !== undefined) return
       timer = setTimeout(() => {

@@ -419,3 +419,30 @@ test('an emitter sends commands to the Socket.IO servers without counting as a s
   await emitter.flush()
   await until(() => errors.length === 1)
 })
+
+test('a connection that disconnectSockets closes leaves no socket in a namespace whose middleware it is in', async (t) => {
+  const cluster = new Cluster(t)
+  const node = await cluster.node()
+  const { socket, heard } = await cluster.client(node)
+  const other = node.io.of('/other').use((_socket, next) => {
+    // The connection stays open until this event has returned from the log.
+    node.io.emit('say', 'goodbye')
+    node.io.disconnectSockets(true)
+    next()
+  })
+  socket.io.socket('/other').connect()
+  await new Promise((resolve) => socket.io.once('close', resolve))
+  t.deepEqual([heard, await other.fetchSockets()], [['goodbye'], []])
+})
+
+test('a client that passes a middleware while its server closes leaves no socket', async (t) => {
+  const cluster = new Cluster(t)
+  const node = await cluster.node()
+  node.io.use((_socket, next) => {
+    void node.io.close()
+    next()
+  })
+  const socket = cluster.dial(node, {})
+  await new Promise((resolve) => socket.io.once('close', resolve))
+  t.is(node.io.sockets.sockets.size, 0)
+})

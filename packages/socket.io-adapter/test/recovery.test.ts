@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually, until } from '@jwp/transport'
 import test from 'ava'
-import { authOf, Cluster, drop, settle } from './support/cluster.js'
+import { authOf, Cluster, drop, settle, type Node } from './support/cluster.js'
 
 const recovery = { connectionStateRecovery: {} }
 
@@ -376,3 +376,42 @@ test('a circular value in socket.data is named in the error', async (t) => {
   await until(() => cluster.errors.length > 0)
   t.regex(cluster.errors[0]!.message, /cannot save the session .* circular .* at .*timer/)
 })
+
+const sessionEnders: Record<string, (here: Node, other: Node) => unknown> = {
+  'disconnectSockets at its new server': (here) => here.io.disconnectSockets(),
+  'a committed disconnectSockets at its new server': (here) => {
+    here.io.disconnectSockets(true)
+    return here.io.fetchSockets()
+  },
+  'disconnectSockets at another server': (_here, other) => {
+    other.io.disconnectSockets()
+    return other.io.fetchSockets()
+  },
+  'a lost event': (here) => {
+    here.io.emit('say', 1n)
+    return here.io.fetchSockets()
+  },
+  'a gap': (here) => here.connection.emit('gap', { from: 1, to: 3, missed: 3 }),
+}
+for (const [cause, endSession] of Object.entries(sessionEnders))
+  for (const transport of ['websocket', 'polling'])
+    test(`after ${cause}, a ${transport} client that is recovering in a middleware leaves no socket, and returns with a new session`, async (t) => {
+      const cluster = new Cluster(t, { connectionStateRecovery: { skipMiddlewares: false } })
+      const [a, b] = await cluster.three()
+      const client = await cluster.client(a)
+      await client.remote.join('red')
+      const auth = await drop(a, client)
+      b.io.use((socket, next) => {
+        const ending = socket.recovered ? endSession(b, a) : undefined
+        if (ending instanceof Promise) void ending.then(() => next())
+        else next()
+      })
+      const connected: boolean[] = []
+      b.io.on('connection', ({ recovered }) => connected.push(recovered))
+      const socket = cluster.dial(b, { auth, transport })
+      await new Promise((resolve) => socket.io.once('close', resolve))
+      t.deepEqual(await a.io.fetchSockets(), [])
+      t.deepEqual([...b.io.sockets.adapter.rooms.keys()], [])
+      t.false((await cluster.client(b, { auth })).socket.recovered)
+      t.deepEqual(connected, [false])
+    })

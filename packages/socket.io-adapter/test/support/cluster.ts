@@ -55,6 +55,14 @@ export interface Auth {
   readonly offset: string
 }
 
+interface Dialling {
+  readonly namespace?: string
+  /** The session to present, as a client does when it reconnects. */
+  readonly auth?: Auth
+  readonly user?: string
+  readonly transport?: string
+}
+
 export class Cluster {
   readonly prefix = randomUUID()
   readonly errors: Error[] = []
@@ -113,22 +121,23 @@ export class Cluster {
     return Promise.all([this.node(), this.node(), this.node()])
   }
 
-  /** With `auth` it presents a session, as a client does when it reconnects. */
-  async client(
-    { io, port }: Node,
-    { namespace = '/', auth, user }: { namespace?: string; auth?: Auth; user?: string } = {},
-  ): Promise<Client> {
+  /** Starts to connect a client. */
+  dial({ port }: Node, { namespace = '/', auth, user, transport = 'websocket' }: Dialling): ClientSocket {
     const socket = dial(`http://127.0.0.1:${port}`, {
-      ...{ transports: ['websocket'], reconnection: false, forceNew: true, autoConnect: false },
+      ...{ transports: [transport], reconnection: false, forceNew: true, autoConnect: false },
     }).io.socket(namespace)
     socket.auth = { user }
     if (auth !== undefined) Object.assign(socket, { _pid: auth.pid, _lastOffset: auth.offset })
     this.#sockets.push(socket)
+    return socket.connect()
+  }
+
+  async client(node: Node, dialling: Dialling = {}): Promise<Client> {
+    const socket = this.dial(node, dialling)
     const heard: unknown[] = []
     socket.on('say', (value) => heard.push(value))
-    socket.connect()
     await until(() => socket.connected, 'a client connects')
-    return { socket, heard, remote: io.of(namespace).sockets.get(socket.id!)! }
+    return { socket, heard, remote: node.io.of(dialling.namespace ?? '/').sockets.get(socket.id!)! }
   }
 
   clients<Nodes extends readonly Node[]>(
