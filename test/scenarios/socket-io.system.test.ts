@@ -324,7 +324,7 @@ test('requests fail during a partition, and a recovery after the merge repeats n
   })
   const winner = await nodeOn(t, await connectionTo(t, a), { partitionTimeoutMs: 600_000 })
   const impatient = await nodeOn(t, await connectionTo(t, a), { partitionTimeoutMs: 1 })
-  const loser = await nodeOn(t, await connectionTo(t, b))
+  const loser = await nodeOn(t, await connectionTo(t, b), { partitionTimeoutMs: 600_000 })
   const away = await greeted(t, loser)
   const client = await greeted(t, loser)
   t.is((await winner.io.fetchSockets()).length, 2)

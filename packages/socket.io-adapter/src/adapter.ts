@@ -116,7 +116,7 @@ export class JwpAdapter extends Adapter implements Receiver {
     ack: (value: unknown) => void,
   ): void {
     const sockets = selectSockets(this, opts)
-    const timeoutMs = opts.flags?.timeout ?? this.#link.settings.requestTimeoutMs
+    const timeoutMs = opts.flags?.timeout ?? this.#link.settings.answerTimeoutMs
     const id = this.#broadcasts.expectAcks(sockets, timeoutMs, ack)
     // Socket.IO calls `serverCount` next, and expects that many calls of `onCount`. Make exactly that many, however
     // many nodes answer, with the total number of receivers in the first.
@@ -242,7 +242,7 @@ export class JwpAdapter extends Adapter implements Receiver {
         // release publishes.
         return message.packet.id === undefined ? this.#broadcasts.foreign(sockets, entry) : undefined
       case 'emit-with-ack': {
-        const timeoutMs = message.to.flags?.timeout ?? link.settings.requestTimeoutMs
+        const timeoutMs = message.to.flags?.timeout ?? link.settings.answerTimeoutMs
         const id = this.#broadcasts.expectAcks(sockets, timeoutMs, (value) =>
           link.answer(message, [value], 'ack'),
         )
@@ -268,7 +268,7 @@ export class JwpAdapter extends Adapter implements Receiver {
     const link = this.#link
     if (message.request === undefined) return emitOnServer(this.nsp, message.args)
     this.#unanswered.add(message)
-    setTimeout(() => this.#unanswered.delete(message), link.settings.requestTimeoutMs).unref()
+    setTimeout(() => this.#unanswered.delete(message), link.settings.answerTimeoutMs).unref()
     emitOnServer(this.nsp, [
       ...message.args,
       (value: unknown) => this.#unanswered.delete(message) && link.answer(message, [value]),

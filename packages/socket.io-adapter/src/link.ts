@@ -80,7 +80,7 @@ export class Link {
     // it also deny joining the nodes' room, which reports the error.
     this.#announce('hello')
     this.#lostNodes = new LostNodes(partitionTimeoutMs, () => {
-      report(`a server has been cut off for ${partitionTimeoutMs} ms; requests leave it out until it returns`)
+      report('a server is cut off, or lost with its JWP server; requests leave it out until it returns')
       this.#checkRequests()
     })
     this.nodes = new Nodes(
@@ -128,9 +128,9 @@ export class Link {
   }
 
   ask(topic: string, command: Command, asking: Asking, done: Done): string {
-    const { timeoutMs = this.settings.requestTimeoutMs, only } = asking
+    const { timeoutMs = this.settings.answerTimeoutMs, only, seq } = asking
     const publish = (id: string): Promise<unknown> =>
-      this.echo(topic, command, id, asking).then(() => this.nodes.ready)
+      this.echo(topic, command, id, { timeoutMs, seq }).then(() => this.nodes.ready)
     return this.requests.ask(publish, timeoutMs, done, only)
   }
 

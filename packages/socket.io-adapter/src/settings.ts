@@ -4,9 +4,9 @@ import type { Connection } from '@jwp/client'
 export interface AdapterOptions {
   /** The topic below which the adapter works. Servers with one prefix form one application (default: `socket.io`). */
   readonly prefix?: string | undefined
-  /** How long requests and the steps of a recovery wait for the cluster (default: 5,000). */
+  /** How long requests to other servers (default: 15,000), and recoveries and closing (default: 5,000) wait. */
   readonly requestTimeoutMs?: number | undefined
-  /** How long requests still expect a server that is cut off, and so fail rather than leave it out (default: 60,000). */
+  /** How long requests still expect a server that JWP has reported as cut off or lost (default: 500). */
   readonly partitionTimeoutMs?: number | undefined
   /** Called for each failure that has no caller to reject (default: `process.emitWarning`). */
   readonly onError?: ((error: Error) => void) | undefined
@@ -14,14 +14,20 @@ export interface AdapterOptions {
 
 export interface Settings {
   readonly prefix: string
+  /** The timeout for what JWP answers. */
   readonly requestTimeoutMs: number
+  /** The timeout for what other nodes answer. */
+  readonly answerTimeoutMs: number
   readonly partitionTimeoutMs: number
   readonly report: (what: string, cause?: unknown) => void
 }
 
 /** @throws TypeError for an invalid argument */
 export function settingsOf(caller: string, connection: Connection, options: AdapterOptions): Settings {
-  const { prefix = 'socket.io', requestTimeoutMs = 5_000, partitionTimeoutMs = 60_000 } = options
+  const { prefix = 'socket.io', requestTimeoutMs = 5_000, partitionTimeoutMs = 500 } = options
+  // JWP takes up to 10 s to report a node that is lost together with its JWP server. A request must outlast that: many
+  // programs, such as Socket.IO's admin UI, crash if one rejects.
+  const { requestTimeoutMs: answerTimeoutMs = 15_000 } = options
   const { onError = (error: Error): void => process.emitWarning(error) } = options
   if (typeof (connection as Partial<Connection> | undefined)?.subscribe !== 'function')
     throw new TypeError(`${caller}: pass the result of \`await connect()\``)
@@ -37,5 +43,5 @@ export function settingsOf(caller: string, connection: Connection, options: Adap
     // A handler that throws must not end the reading loop.
     process.nextTick(onError, new Error(`@jwp/socket.io-adapter: ${what}${why}`, { cause }))
   }
-  return { prefix, requestTimeoutMs, partitionTimeoutMs, report }
+  return { prefix, requestTimeoutMs, answerTimeoutMs, partitionTimeoutMs, report }
 }
