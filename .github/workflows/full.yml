@@ -10,7 +10,10 @@ permissions:
 jobs:
   full:
     runs-on: ubuntu-latest
-    container: node:20-bookworm
+    container:
+      image: node:20-bookworm
+      # The reference deployment creates namespaces and loop devices.
+      options: --privileged --volume /dev:/dev
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5

@@ -1,0 +1,41 @@
+/** The deployment's secrets, certificates, users and ACLs. All are generated anew for each deployment. */
+import { randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { TestAuthority } from '#certificates'
+import type { Host } from './host.js'
+
+/** The name under which clients reach the proxies. */
+export const publicName = 'jwp.example'
+
+/** The topics to which each user may publish and subscribe. All others are closed. */
+export const topicsOfUser = {
+  lamp: ['dev/lamp/#'],
+  door: ['dev/door/#'],
+  backend: ['dev/#'],
+  web: ['socket.io/#'],
+} as const
+
+export type User = keyof typeof topicsOfUser
+export const users = Object.keys(topicsOfUser) as User[]
+
+const newSecret = (): string => randomBytes(16).toString('hex')
+
+export class Credentials {
+  readonly serverSecret = newSecret()
+  readonly operatorToken = newSecret()
+  readonly httpToken = newSecret()
+  readonly passwords = Object.fromEntries(users.map((user) => [user, newSecret()])) as Record<User, string>
+  readonly authority = new TestAuthority('JWP')
+
+  /** Installs /etc/jwp/ca.crt. */
+  installAuthority(host: Host): void {
+    host.configure('ca.crt', readFileSync(this.authority.ca))
+  }
+
+  /** Installs a new /etc/jwp/NAME.crt and NAME.key, valid for the host's name and the public one. */
+  installCertificate(host: Host, name: string): void {
+    const { cert, key } = this.authority.issue({ days: 30, names: `DNS:${host.name},DNS:${publicName}` })
+    host.configure(`${name}.crt`, readFileSync(cert))
+    host.configure(`${name}.key`, readFileSync(key))
+  }
+}

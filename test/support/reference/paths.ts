@@ -1,0 +1,8 @@
+import { fileURLToPath } from 'node:url'
+
+/** The absolute path of a file in this checkout. */
+export const inCheckout = (path: string): string =>
+  fileURLToPath(new URL(`../../../../${path}`, import.meta.url))
+
+/** The absolute path of a file in this folder that the compiler does not copy. */
+export const besideSource = (path: string): string => inCheckout(`test/support/reference/${path}`)

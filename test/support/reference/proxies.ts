@@ -1,0 +1,26 @@
+/** HAProxy and nginx on the proxy host, with the files in deploy/proxy. */
+import { readFileSync } from 'node:fs'
+import type { Host } from './host.js'
+import { inCheckout } from './paths.js'
+import type { Program } from './program.js'
+
+export const proxyPorts = { mqtt: 8883, tcp: 3780, https: 443 }
+
+const shipped = (file: string): string => readFileSync(inCheckout(`deploy/proxy/${file}`), 'utf8')
+
+export async function startHaproxy(host: Host, configuration = shipped('haproxy.cfg')): Promise<void> {
+  const file = host.configure('haproxy.cfg', configuration)
+  await untilListening(host, host.start('haproxy', ['haproxy', '-db', '-f', file]), proxyPorts.mqtt)
+}
+
+export async function startNginx(host: Host): Promise<void> {
+  const file = host.configure('nginx.conf', shipped('nginx.conf'))
+  await host.shell('mkdir -p /var/lib/nginx /var/log/nginx')
+  // A single process, so that one signal kills or pauses all of it.
+  const command = ['nginx', '-c', file, '-g', 'daemon off; master_process off; error_log stderr;']
+  await untilListening(host, host.start('nginx', command), proxyPorts.https)
+}
+
+export function untilListening(host: Host, program: Program, port: number): Promise<void> {
+  return program.until('listens', async () => (await host.run(['ss', '-Hltn', `sport = ${port}`])) !== '')
+}
