@@ -33,7 +33,8 @@ test('the command starts a closed cluster behind both proxies, injects faults, a
   await t.throwsAsync(shell(publish.replace(/-u .* -t/, '-t')), { message: /not authorised/i })
 
   const curl = (options: string) => shell(`${folder}/client/run curl -s --cacert /etc/jwp/ca.crt ${options}`)
-  const lamp = `-u lamp:${/^ {2}lamp +(\S+)/m.exec(command.printed)![1]}`
+  const password = /^ {2}lamp +(\S+)/m.exec(command.printed)![1]!
+  const lamp = `-u lamp:${password}`
   const post = (topic: string) =>
     curl(
       `${lamp} -o /dev/null -w '%{http_code}' --json '{"n":1}' 'https://jwp.example/publish?topic=${topic}'`,
@@ -42,6 +43,13 @@ test('the command starts a closed cluster behind both proxies, injects faults, a
   t.is(await post('dev/lamp/count'), '200')
   const history = () => curl(`${lamp} --fail 'https://jwp.example/history?topic=dev/lamp/count'`)
   await eventually('the message expires', async () => !(await history()).includes('"n":1'), undefined, 250)
+
+  const page = `import { connect } from '@jwp/client'
+    const connection = await connect({ servers: ['wss://jwp.example'], username: 'lamp', secret: '${password}' })
+    await connection.send({ text: 'off' }, { topic: 'dev/lamp/state', retain: true })
+    await connection.close()`
+  const node = 'env NODE_EXTRA_CA_CERTS=/etc/jwp/ca.crt node --input-type=module'
+  await shell(`${folder}/client/run ${node} --eval "${page}"`)
 
   const token = `--oauth2-bearer ${/HTTP token +(\S+)/.exec(command.printed)![1]}`
   for (const port of [443, 3780]) {
@@ -85,7 +93,7 @@ test('the command starts a closed cluster behind both proxies, injects faults, a
   const [bytes = 0, seconds = 0] = download.split(' ').map(Number)
   t.true(bytes > 50_000 && seconds > bytes / 100_000 + 3 * 0.2, download)
   await fault('fast client')
-  t.is(await shell(get), 'on')
+  t.regex(await shell(get), /"text":"off"/)
 
   t.not(await leftovers(), '')
   command.child.kill('SIGINT')

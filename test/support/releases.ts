@@ -3,11 +3,10 @@ import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { LockedByProcess, lockForProcess } from '@jwp/transport'
 import { registryEnvironment } from './registry.js'
+import { waitForLock } from './wait-for-lock.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const cache = join(root, 'node_modules/.cache/jwp-releases')
@@ -27,7 +26,7 @@ export async function buildOf(commit: string): Promise<Build> {
   const folder = join(cache, commit)
   const complete = `${folder}.complete`
   mkdirSync(cache, { recursive: true })
-  const unlock = await lock(folder)
+  const unlock = await waitForLock(folder)
   try {
     if (!existsSync(complete)) {
       await build(commit, folder)
@@ -39,17 +38,6 @@ export async function buildOf(commit: string): Promise<Build> {
   return {
     jwp: join(folder, 'packages/cli/bin/jwp.js'),
     client: pathToFileURL(join(folder, 'packages/client/dist/shell/index.js')).href,
-  }
-}
-
-async function lock(path: string): Promise<() => void> {
-  for (;;) {
-    try {
-      return lockForProcess(path)
-    } catch (error) {
-      if (!(error instanceof LockedByProcess)) throw error
-      await sleep(200)
-    }
   }
 }
 

@@ -7,6 +7,8 @@ import type { Host } from './host.js'
 /** The name under which clients reach the proxies. */
 export const publicName = 'jwp.example'
 
+export const caFile = '/etc/jwp/ca.crt'
+
 /** The topics to which each user may publish and subscribe. All others are closed. */
 export const topicsOfUser = {
   lamp: ['dev/lamp/#'],
@@ -27,7 +29,7 @@ export class Credentials {
   readonly passwords = Object.fromEntries(users.map((user) => [user, newSecret()])) as Record<User, string>
   readonly authority = new TestAuthority('JWP')
 
-  /** Installs /etc/jwp/ca.crt. */
+  /** Installs `caFile`. */
   installAuthority(host: Host): void {
     host.configure('ca.crt', readFileSync(this.authority.ca))
   }

@@ -2,6 +2,7 @@
  * The reference deployment: JWP on three hosts behind HAProxy and nginx, with its faults. Faults of links are in
  * `site.network`, and those of disks and single programs in `Host` and `Program`.
  */
+import type { User } from './credentials.js'
 import type { Host } from './host.js'
 import { JwpServers, type Settings } from './jwp-servers.js'
 import type { Program } from './program.js'
@@ -17,6 +18,12 @@ export abstract class Deployment {
 
   /** Starts a host's broker, and waits until it serves clients. */
   abstract startServer(host: Host): Promise<void>
+
+  /** The host whose broker stands in for this host's: itself, or the control's only one. */
+  abstract brokerHost(host: Host): Host
+
+  /** The host whose broker has this user's only connection. */
+  abstract hostOf(user: User): Promise<Host>
 
   /** Starts the programs that run on this host after a boot. */
   protected abstract startServices(host: Host): Promise<void>
@@ -59,6 +66,18 @@ export class JwpDeployment extends Deployment {
 
   startServer(host: Host): Promise<void> {
     return this.jwp.start(host)
+  }
+
+  brokerHost(host: Host): Host {
+    return host
+  }
+
+  async hostOf(user: User): Promise<Host> {
+    const list = await this.jwp.operate(this.site.alpha, 'clients', 'list', '--json')
+    const { clients } = JSON.parse(list) as { clients: { username?: string; server: string }[] }
+    const client = clients.find(({ username }) => username === user)
+    if (client === undefined) throw new Error(`${user} is not connected: ${list}`)
+    return this.site.host(client.server.split(':')[0]!)
   }
 
   protected async startServices(host: Host): Promise<void> {

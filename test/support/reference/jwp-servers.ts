@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { ServerStatus } from '@jwp/protocol'
 import { eventually } from '@jwp/transport'
 import { parse, stringify } from 'yaml'
-import { publicName, topicsOfUser, users } from './credentials.js'
+import { caFile, publicName, topicsOfUser, users } from './credentials.js'
 import type { Host } from './host.js'
 import { inCheckout } from './paths.js'
 import type { Program } from './program.js'
@@ -15,7 +15,7 @@ export type Settings = Readonly<Record<string, unknown>>
 const tls = {
   'tls-cert': '/etc/jwp/server.crt',
   'tls-key': '/etc/jwp/server.key',
-  'tls-ca': '/etc/jwp/ca.crt',
+  'tls-ca': caFile,
 }
 const tlsFlags = Object.entries(tls).flatMap(([flag, file]) => [`--${flag}`, file])
 
@@ -56,7 +56,7 @@ export class JwpServers {
     await this.startClock()
     await Promise.all(this.#site.servers.map((host) => this.start(host)))
     await this.untilOneTree()
-    const host = this.#site.servers[0]!
+    const host = this.#site.alpha
     const rules = users.flatMap((user) =>
       topicsOfUser[user].flatMap((filter) =>
         ['publish', 'subscribe'].map((may) => ({ verdict: 'allow', may, filter, who: `user:${user}` })),
@@ -118,7 +118,7 @@ export class JwpServers {
   }
 
   get #clockHost(): Host {
-    return this.#site.servers[0]!
+    return this.#site.alpha
   }
 
   /** Runs the command of a unit in deploy/systemd, but without its sandbox and its automatic restart. */
@@ -134,7 +134,7 @@ export class JwpServers {
 
   /** Asks from the server's own host, so that partitions do not matter. */
   #get(host: Host, path: string, port = 3781): Promise<string | undefined> {
-    const options = ['--silent', '--fail', '--max-time', '5', '--cacert', tls['tls-ca']]
+    const options = ['--silent', '--fail', '--max-time', '5', '--cacert', caFile]
     const token = ['--oauth2-bearer', this.#site.credentials.httpToken]
     return host
       .run(['curl', ...options, ...token, `https://${host.name}:${port}${path}`])

@@ -6,15 +6,19 @@ import type { Program } from './program.js'
 
 export const proxyPorts = { mqtt: 8883, tcp: 3780, https: 443 }
 
-const shipped = (file: string): string => readFileSync(inCheckout(`deploy/proxy/${file}`), 'utf8')
+export const shippedProxyFile = (file: string): string =>
+  readFileSync(inCheckout(`deploy/proxy/${file}`), 'utf8')
 
-export async function startHaproxy(host: Host, configuration = shipped('haproxy.cfg')): Promise<void> {
+export async function startHaproxy(
+  host: Host,
+  configuration = shippedProxyFile('haproxy.cfg'),
+): Promise<void> {
   const file = host.configure('haproxy.cfg', configuration)
   await untilListening(host, host.start('haproxy', ['haproxy', '-db', '-f', file]), proxyPorts.mqtt)
 }
 
 export async function startNginx(host: Host): Promise<void> {
-  const file = host.configure('nginx.conf', shipped('nginx.conf'))
+  const file = host.configure('nginx.conf', shippedProxyFile('nginx.conf'))
   await host.shell('mkdir -p /var/lib/nginx /var/log/nginx')
   // A single process, so that one signal kills or pauses all of it.
   const command = ['nginx', '-c', file, '-g', 'daemon off; master_process off; error_log stderr;']

@@ -8,8 +8,6 @@ import { Network } from './network.js'
 import { inCheckout } from './paths.js'
 import { Program } from './program.js'
 
-export const serverNames = ['alpha', 'beta', 'gamma'] as const
-
 /** The addresses in deploy/proxy and the deployment guide. */
 export const proxyAddresses = { nginx: '10.0.0.5', haproxy: '10.0.0.6' }
 
@@ -18,7 +16,10 @@ export class Site {
   readonly credentials = new Credentials()
   readonly network = new Network(this.folder)
   readonly hosts = new Map<string, Host>()
-  readonly servers = serverNames.map((name, k) => this.#add(name, [`10.0.0.${11 + k}`]))
+  readonly alpha = this.#add('alpha', ['10.0.0.11'])
+  readonly beta = this.#add('beta', ['10.0.0.12'])
+  readonly gamma = this.#add('gamma', ['10.0.0.13'])
+  readonly servers: readonly Host[] = [this.alpha, this.beta, this.gamma]
   readonly proxy = this.#add('proxy', Object.values(proxyAddresses), [publicName])
   readonly client = this.#addClient('client')
   /** Deletes the files when its input closes, which also happens if this process is killed. */
