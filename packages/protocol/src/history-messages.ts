@@ -2,6 +2,7 @@
 import type { Epoch, LogIndex, PublisherId, Timestamp } from './ids.js'
 import { maxFrameBytes, maxTopicBytes } from './limits.js'
 import { bytes, count, flag, list, maybe, pair, record, text } from './shape.js'
+import { skippedTopicListShape, type SkippedTopicList } from './skipped-topics.js'
 
 /** The entries (`from`, `to`] of one epoch. Their timestamps lie within (`fromTimestamp`, `toTimestamp`]. */
 interface Range {
@@ -46,6 +47,8 @@ interface Part {
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
   /** For each `skip` entry's index, the log ranges of the messages that it replaces. Older servers ignore it. */
   readonly skipOrigins?: readonly (readonly [LogIndex, readonly Range[]])[] | undefined
+  /** For each `skip` entry's index, the topics that it lists. Older servers ignore it. */
+  readonly skipTopics?: readonly (readonly [LogIndex, SkippedTopicList])[] | undefined
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
 
@@ -153,6 +156,7 @@ const part = record({
   untracked: count,
   skips: list(record({ index: count, publisher: text(352), from: count, to: count }), maxRows),
   skipOrigins: maybe(list(pair(count, ranges), maxRows)),
+  skipTopics: maybe(list(pair(count, skippedTopicListShape), maxRows)),
   ages: list(pair(count, count), maxRows),
 })
 

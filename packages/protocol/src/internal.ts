@@ -44,6 +44,7 @@ export { whyNoRoom } from './room-names.js'
 export { specificityOf } from './filter-specificity.js'
 export { depthOf } from './json-depth.js'
 export { levelSix } from './level-six.js'
+export { skippedTopicListShape, type SkippedTopicList, type TopicNames } from './skipped-topics.js'
 export { levelSeven } from './level-seven.js'
 export {
   decodeProperties,

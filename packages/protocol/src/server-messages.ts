@@ -314,6 +314,8 @@ export type ServerMessage =
       readonly states?: readonly MemberState[] | undefined
       /** The feature levels of the whole tree. */
       readonly levels?: TreeLevels | undefined
+      /** A server may be on the other side of a partition, so the log must be kept beyond its age limit. */
+      readonly unreachable?: boolean | undefined
     }
   /**
    * Both ways, on change, rate limited: how many clients there are, and which servers have the fewest. C→P: in my

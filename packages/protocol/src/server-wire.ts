@@ -302,7 +302,7 @@ const checks: Checks = {
     states,
   }),
   EVERYWHERE: record({ index: count }),
-  SOME: record({ members: list(address, maxSampledMembers), levels, states }),
+  SOME: record({ members: list(address, maxSampledMembers), levels, states, unreachable: maybe(flag) }),
   LOADS: record({
     servers: count,
     clients: count,

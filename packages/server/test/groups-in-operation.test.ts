@@ -185,7 +185,7 @@ for (const [transient, expected] of [
   })
 
 test('below feature level 5, an expired request is not run, although the log cannot record it as skipped', (t) => {
-  const { lone, connect, send, report, logged } = setUp()
+  const { lone, connect, send, report, logged } = setUp({ newestLevel: 4 })
   const say = connect()
   say(consume({ transient: true, concurrency: 0 }))
   send({ timeoutMs: 1_000 }, 'late')

@@ -122,14 +122,20 @@ test('copying a history range includes its records of lost messages, but not its
   source.fill(0, base)
   source.archive.topics.markRemoved('busy', { index: 35, timestamp: 35 })
   source.archive.forgotten.merge([['', { index: 500, timestamp: 500 }]])
-  source.archive.skips.add([[ours, 7, asPublisherId('q'), 1, 4]], [[ours, 7, [rangeOf(0, 5, theirs)]]])
+  const topics = { reliable: { filters: ['lost'], ranges: [] }, others: { filters: [], ranges: [] } }
+  source.archive.skips.add(
+    [[ours, 7, asPublisherId('q'), 1, 4]],
+    [[ours, 7, [rangeOf(0, 5, theirs)]]],
+    [[ours, 7, topics]],
+  )
   fresh.policies.purged = 15
   join(0, 1)
   run()
   t.is(fresh.archive.topics.count, base - 15)
   t.like(fresh.archive.topics.all.get('busy'), { removedIndex: 35, removedTimestamp: 35 })
   t.deepEqual(fresh.archive.forgotten.rows, [['', { index: base, timestamp: base }]])
-  t.is(fresh.losses.skippedIn([0, base]), 4)
+  t.is(fresh.losses.skippedIn([0, base], { filters: ['lost'], broadcasts: false }), 4)
+  t.is(fresh.losses.skippedIn([0, base], { filters: ['busy'], broadcasts: false }), 0)
   t.deepEqual(fresh.archive.state.skipOrigins, [[ours, 7, [rangeOf(0, 5, theirs)]]])
 })
 

@@ -3,6 +3,7 @@ import test from 'ava'
 import { asClientId, asPublisherId, LogRun } from '@jwp/protocol'
 import type { Wanted } from '#dist/core/broker/history/reading/history.js'
 import { Losses } from '#dist/core/broker/history/loss/losses.js'
+import { Skips } from '#dist/core/broker/history/loss/skips.js'
 import { Reader, type ReadRequest } from '#dist/core/broker/history/reading/reader.js'
 import { clip, Selection, type Query } from '#dist/core/broker/history/reading/scan.js'
 import { emptyHistory } from './support/empty-history.js'
@@ -22,7 +23,9 @@ function readerOf(request: Partial<ReadRequest> = {}): Reader {
     epochAt: () => epoch,
     activitiesBetween: (after: number, upTo: number) => upTo - after,
   }
-  const losses = new Losses(partial({ log, archive: { skips: { rows: [[epoch, 2, publisher, 1, 4]] } } }))
+  const skips = new Skips()
+  skips.add([[epoch, 2, publisher, 1, 4]])
+  const losses = new Losses(partial({ log, archive: { skips } }))
   const needs = { ...emptyHistory(log), log, losses }
   return new Reader(partial(needs), { filters: ['a'], broadcasts: false, start: 0, end: 10, ...request })
 }

@@ -53,6 +53,7 @@ export const defaultTiming: Timing = {
   startWithinMs: 30_000,
   startPauseMs: 5_000,
   lostForMs: 3_600_000,
+  awaitServersMs: 86_400_000,
 }
 
 export const defaultLimits: Limits = {

@@ -141,6 +141,8 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
   readonly startPauseMs: number
   /** How long a lost server is reported. Absent: not at all. */
   readonly lostForMs?: number
+  /** How long the log is kept beyond its age limit for an unreachable server. Absent: not at all. */
+  readonly awaitServersMs?: number
 }
 
 /** The user-configurable limits are in `server-options.ts`; these are internal. */

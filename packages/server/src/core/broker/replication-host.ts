@@ -1,6 +1,7 @@
 /** Connects replication to the broker: its publishers, tables, listeners and projections. */
 import type { ServerStatus } from '@jwp/protocol'
 import type { ReplicationHost } from '../replication/host.js'
+import { droppedTopics } from './history/loss/dropped-topics.js'
 import { PeerMessages } from './peer-messages.js'
 import { Shutdown } from './placement/shutdown.js'
 import { Conditions } from './retention/conditions.js'
@@ -26,6 +27,7 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
     expiredPublishers: broker.expiredPublishers,
     screening,
     archiver: broker.archiver,
+    describeDropped: (after) => droppedTopics(broker, after),
     cursors: broker.cursors,
     stamps: takeovers,
     messages: new PeerMessages({ ...broker, status }),

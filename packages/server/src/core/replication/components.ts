@@ -24,6 +24,7 @@ import { SnapshotInstall } from './log/snapshot-install.js'
 import { StabilityDemand } from './log/stability-demand.js'
 import { StableIndex } from './log/stable-index.js'
 import { Truncation } from './log/truncation.js'
+import { UnreachableServers } from './log/unreachable-servers.js'
 import { Uplink } from './log/uplink.js'
 import { WallClock } from './log/wall-clock.js'
 import { DiskWatch } from './storage/disk-watch.js'
@@ -86,6 +87,7 @@ export type Later = () => {
   readonly requestBuilder: JoinRequestBuilder
   readonly founding: Founding
   readonly search: ParentSearch
+  readonly merging: Merging
   readonly attachment: Attachment
   readonly childHandover: ChildHandover
 }
@@ -285,8 +287,14 @@ export function createLogTransfer(
     onLogBegins: () => snapshotInstall.logBegins(),
   })
   const snapshotInstall = new SnapshotInstall({ ...parts, truncation, intake, uplink })
-  const retention = new Retention({ ...parts, downlink })
+  const unreachable = new UnreachableServers({
+    ...parts,
+    silent: () => later().merging.silent(),
+    onChanged: () => later().membership.changed(),
+  })
+  const retention = new Retention({ ...parts, downlink, unreachable })
   return {
+    unreachable,
     receipts,
     levelGuard,
     levelChanges,
@@ -304,10 +312,11 @@ export function createLifecycle(
   parts: CommonParts,
   { liveness }: PeerTracking,
   { topology, sequencer }: Sequencing,
-  { uplink, downlink }: LogTransfer,
+  { uplink, downlink, unreachable }: LogTransfer,
 ) {
   const membership = new Membership({
     ...parts,
+    unreachable,
     liveness,
     onDrainingChanged: () => topology.announce(),
   })

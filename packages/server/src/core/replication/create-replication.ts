@@ -101,6 +101,7 @@ const treeListenersOf = (components: Components): TreeListener[] => [
   components.supportedLevels,
   components.levelGuard,
   components.lostServers,
+  components.unreachable,
   components.origins,
   components.quarantine,
   ...ifStrict(components),

@@ -148,6 +148,11 @@ export interface ReplicationHost {
      */
     archive(upTo: LogIndex, old: OldEntries): LogIndex
   }
+  /**
+   * Describes the entries after this index that the log has dropped, as JSON for the `skip` entry that replaces them in
+   * a merge.
+   */
+  describeDropped(after: LogIndex): unknown
   /** The log index up to which each session has confirmed delivery. It is stored with the log, but not replicated. */
   readonly cursors: {
     readonly hasChanged: boolean

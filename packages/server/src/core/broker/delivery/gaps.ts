@@ -1,14 +1,20 @@
 /** Skips log ranges for a stream, and notifies its clients. */
-import type { LogIndex } from '@jwp/protocol'
+import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { Stream } from './stream.js'
-import type { SessionParts } from '../sessions/parts.js'
+import { mayConcern, type Interest } from '../history/loss/skipped-topics.js'
+import type { HistoryParts } from '../history/parts.js'
+
+type GapsNeeds = Pick<
+  HistoryParts,
+  'archive' | 'log' | 'outbox' | 'readingRights' | 'sessions' | 'topicReaders'
+>
 
 export class Gaps {
   /** The number of gaps in which a client missed messages, and the total number of messages missed. */
   sentCount = 0
   activitiesMissed = 0
 
-  constructor(private readonly needs: Pick<SessionParts, 'log' | 'outbox' | 'sessions'>) {}
+  constructor(private readonly needs: GapsNeeds) {}
 
   /**
    * Advances delivery to `to`, over a period in which the user was offline and whose messages it is not meant to
@@ -35,26 +41,46 @@ export class Gaps {
     this.#reportMissed(stream, from, missed)
   }
 
-  /** The entry at the cursor is a placeholder for messages that no server retains. */
+  /**
+   * The entry at the cursor is a placeholder for messages that no server retains. Reports a gap to the clients that
+   * would have received any of them.
+   */
   reportSkipped(stream: Stream): void {
+    const { archive, log } = this.needs
     let missed = 0
-    for (const [publisher, from, to] of this.needs.log.skippedAt(stream.cursor))
+    for (const [publisher, from, to] of log.skippedAt(stream.cursor))
       missed += Math.max(0, to - Math.max(from - 1, stream.had?.get(publisher) ?? 0))
-    if (missed > 0) this.#reportMissed(stream, stream.cursor, missed)
+    if (missed === 0) return
+    const topics = archive.skips.topicsAt(log.epochAt(stream.cursor)!, stream.cursor)
+    const clients = [...stream.clients].filter((client) =>
+      mayConcern(topics, this.#interestOf(client, stream)),
+    )
+    this.#reportMissed(stream, stream.cursor, missed, clients)
+  }
+
+  #interestOf(client: ClientId, { taken, cursor }: Stream): Interest {
+    const { outbox, readingRights, topicReaders } = this.needs
+    const reliable = outbox.adapter?.reliableAfter(client, cursor - 1)
+    return {
+      filters: reliable?.filters ?? (taken === 'broadcasts' ? [] : topicReaders.filtersOf(client)),
+      broadcasts: taken !== 'topics',
+      reliableOnly: reliable !== undefined,
+      mayRead: (topic) => readingRights.mayReadPast(client, topic, cursor),
+    }
   }
 
   /**
    * Reports a gap from `from` to the stream's cursor. A client that has missed messages and cannot accept gaps is
    * disconnected.
    */
-  #reportMissed(stream: Stream, from: LogIndex, missed: number): void {
+  #reportMissed(stream: Stream, from: LogIndex, missed: number, clients = [...stream.clients]): void {
     const { outbox, sessions, log } = this.needs
     const to = stream.cursor
     // The gap may span whole epochs, whose boundaries the client cannot know.
     const lineage = stream.format === 'positioned' ? log.lineageUpTo(to) : []
-    if (missed > 0) this.sentCount += stream.clients.size
-    this.activitiesMissed += missed * stream.clients.size
-    for (const client of [...stream.clients]) {
+    if (missed > 0) this.sentCount += clients.length
+    this.activitiesMissed += missed * clients.length
+    for (const client of clients) {
       if (stream.format === 'positioned' || sessions.get(client)?.features.acceptsGaps === true) {
         outbox.sendToClient(client, { type: 'gap', from, to, missed, lineage })
         continue

@@ -19,9 +19,10 @@ import {
   type Refusal,
   type Timestamp,
 } from '@jwp/protocol'
-import { topicAt, uniformEnd } from '@jwp/protocol/internal'
+import { levelSeven, topicAt, uniformEnd } from '@jwp/protocol/internal'
 import { bodyOf } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
+import { mayConcern, skippedTopicsAt } from '../history/loss/skipped-topics.js'
 import { GroupRows, memberKey, type Group } from './group-rows.js'
 import {
   deadFilterOf,
@@ -37,7 +38,7 @@ import {
 import type { PendingFilter } from '../mqtt-sessions/rows.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
-export interface GroupsNeeds extends Pick<TableParts, 'log' | 'persistent' | 'platform'> {
+export interface GroupsNeeds extends Pick<TableParts, 'clusterLevel' | 'log' | 'persistent' | 'platform'> {
   /** Called with a member's server when its join is applied. */
   readonly onJoined: (home: PublisherId) => void
 }
@@ -176,13 +177,20 @@ export class Groups extends GroupRows {
   }
 
   /**
-   * Counts the messages of a `skip` entry, lost in a merge, as missed by every group, since their topics are unknown.
+   * Counts the messages of a `skip` entry, lost in a merge, as missed by the groups whose filters may match them.
+   * Below feature level 7 that is every group, since older servers ignore the entry's topics.
    */
   #skipped(index: LogIndex): void {
-    const lost = this.needs.log
+    const { clusterLevel, log } = this.needs
+    const topics = clusterLevel.inLog >= levelSeven ? skippedTopicsAt(log, index) : undefined
+    const lost = log
       .skippedAt(index)
       .reduce((sum, [, from, to]) => sum + Math.max(0, to - from + 1), 0)
-    for (const group of [...this.all.values()]) this.#miss(group, lost, index, index)
+    for (const group of [...this.all.values()]) {
+      const { filter, lifetime } = group.row
+      if (mayConcern(topics, { filters: [filter], broadcasts: false, reliableOnly: lifetime === 'shared' }))
+        this.#miss(group, lost, index, index)
+    }
   }
 
   #miss({ id, row }: Group, count: number, upTo: LogIndex, index: LogIndex): void {

@@ -8,6 +8,7 @@ import {
   type ClientId,
   type Refusal,
 } from '@jwp/protocol'
+import { levelSeven } from '@jwp/protocol/internal'
 import { expandedRules, type AccessRules } from '../acl/access-rules.js'
 import type { PendingEntry } from '../mqtt-sessions/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
@@ -90,6 +91,8 @@ export class Members implements SessionListener {
     const info = levelGate.open('group')
     if (info !== undefined)
       return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
+    // From this level on, messages that are lost in a merge count only for the groups that they match.
+    levelGate.open(levelSeven)
     const overQuota = this.#claimQuota(client.member!, groups.idOf(request), this.#serial + 1)
     if (overQuota !== undefined) return refusal('no-room', overQuota)
     const membership = new Membership(

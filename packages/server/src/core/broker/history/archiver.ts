@@ -10,6 +10,7 @@ import { chunkOf, inChunks, lastOf, slicesAfter, type LooseChunk, type Slice } f
 import { Eviction } from './eviction/eviction.js'
 import { Expiry, type ExpiryNeeds } from './eviction/expiry.js'
 import type { Losses } from './loss/losses.js'
+import { skippedTopicsAt } from './loss/skipped-topics.js'
 import { MemoryHistoryStore } from './storage/memory-store.js'
 import { PendingFilters } from './eviction/pending-filters.js'
 import { PendingSessions } from './eviction/pending-sessions.js'
@@ -171,9 +172,11 @@ export class Archiver implements LogProjection {
     const { archive, log } = this.needs
     if (kind !== 'skip') return
     const origin = log.skipOriginAt(index)
+    const topics = skippedTopicsAt(log, index)
     archive.skips.add(
       log.skippedAt(index).map((skip) => [epoch, index, ...skip]),
       origin && [[epoch, index, rangesOf(origin.lineage, origin.after, Infinity)]],
+      topics && [[epoch, index, topics]],
     )
   }
 

@@ -24,6 +24,8 @@ import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 export interface DroppedBranch {
   readonly after: LogIndex
   readonly lineage: Lineage
+  /** The host's description of those entries. Older releases neither write nor read it. */
+  readonly content?: unknown
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Downlink } from './downlink.js'
 import { EntryAges } from './entry-ages.js'
 import type { LogFollower } from './log-follower.js'
 import { entryOverheadBytes } from './log.js'
+import type { UnreachableServers } from './unreachable-servers.js'
 import type { OldEntries } from '../host.js'
 import type { LogParts } from './parts.js'
 
@@ -19,9 +20,11 @@ const stepBytes = 524_288
  */
 const maxDiskStepBytes = 3_145_728
 
+const nothingOld: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 }
+
 /** Why an entry is still retained. */
 export type LogHold =
-  /** The entry is within the age and size limits, and is kept for clients and servers that reconnect. */
+  /** The entry is within the log's limits, and is kept for clients and servers that reconnect. */
   | { readonly by: 'retention' }
   /** Some server has not received or applied the entry. */
   | { readonly by: 'server' }
@@ -30,6 +33,7 @@ export type LogHold =
 
 export interface RetentionNeeds extends LogParts {
   readonly downlink: Pick<Downlink, 'sentToAll'>
+  readonly unreachable: Pick<UnreachableServers, 'check' | 'keepsLog'>
 }
 
 export class Retention implements LogFollower {
@@ -95,12 +99,13 @@ export class Retention implements LogFollower {
       host.logMemory.excessUpTo > log.base
     this.#nextDropMs = time.nowMs + (isFull ? dropOftenMs : dropEveryMs)
     this.#ages.sample(log.last, time.nowMs)
+    this.needs.unreachable.check()
     const { retentionMs, backlogMs } = options.limits
     const old = {
       oldUpTo: this.#ages.lastOlderThan(retentionMs),
       oldInBacklogUpTo: this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs)),
     }
-    const { upTo, isAll } = this.#nextStep(old)
+    const { upTo, isAll } = this.#nextStep(this.needs.unreachable.keepsLog ? nothingOld : old)
     const archived = host.archiver.archive(upTo, old)
     this.#hasMore = !isAll || archived < upTo
     persistence.dropped(log.dropTo(archived))

@@ -107,12 +107,13 @@ export class SnapshotInstall implements TreeListener {
     // the new log had them too, even if it has since expired their publisher.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
-    const branch = lineage.length <= maxOriginTerms ? { after: common, lineage } : undefined
+    const commonWithRoot = Math.max(common, this.#common)
+    const content = common < log.base ? host.describeDropped(commonWithRoot) : undefined
+    const branch = lineage.length <= maxOriginTerms ? { after: common, lineage, content } : undefined
     // If no entries are lost, the new log can lack a publisher's sequence number only because the publisher has
     // expired. The `skip` entry is then marked as restoring numbers, so that it reports no loss.
     const origin = common < log.base ? branch : restoring
     const republish = host.tables.beforeSnapshot()
-    const commonWithRoot = Math.max(common, this.#common)
     projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore })
     log.restart(snapshot)
     followers.restartAt(snapshot.index)

@@ -1,5 +1,5 @@
 /**
- * The servers that have dropped out of the tree without shutting down, for monitoring only.
+ * The servers that have dropped out of the tree without shutting down.
  *
  * A neighbour notes the loss, and the note spreads with the membership reports. As in SWIM, a server that is alive
  * refutes a note about itself with a higher version. So a server that has only changed its parent is soon cleared.
@@ -40,6 +40,16 @@ export class LostServers implements TreeListener {
 
   isLost(name: ServerName): boolean {
     return this.#states.get(name)?.state === 'lost'
+  }
+
+  /** When the server was lost, if it has not returned since. Unlike the reports, this does not expire. */
+  lostAtMs(name: ServerName): number | undefined {
+    return this.isLost(name) ? this.#states.get(name)!.atMs : undefined
+  }
+
+  /** Whether this process has heard that the server was lost, has left or has returned. */
+  knows(name: ServerName): boolean {
+    return this.#states.has(name)
   }
 
   /**

@@ -14,6 +14,7 @@ import {
 import type { PeerLink } from './link-table.js'
 import type { Liveness } from './liveness.js'
 import type { TreeListener } from './tree-listener.js'
+import type { UnreachableServers } from '../log/unreachable-servers.js'
 import type { TreeParts } from '../parts.js'
 
 /**
@@ -27,6 +28,7 @@ const maxTreeSize = 1_000_000
 
 export interface MembershipNeeds extends TreeParts {
   readonly liveness: Pick<Liveness, 'beat'>
+  readonly unreachable: Pick<UnreachableServers, 'forReport' | 'learned'>
   /** Called when a child starts or stops draining, which may change the order of the root's successors. */
   readonly onDrainingChanged: () => void
 }
@@ -128,8 +130,9 @@ export class Membership implements TreeListener {
   }
 
   /** Handles SOME, a sample of the tree's members, from the parent. */
-  learnedMembers({ members, levels, states }: ServerMessageOf<'SOME'>): void {
+  learnedMembers({ members, levels, states, unreachable = false }: ServerMessageOf<'SOME'>): void {
     const { deadpool, supportedLevels } = this.needs
+    this.needs.unreachable.learned(unreachable)
     this.needs.lostServers.learned(states)
     deadpool.membersAre(members)
     deadpool.met(members)
@@ -217,7 +220,7 @@ export class Membership implements TreeListener {
     const { children, links, deadpool, stable, supportedLevels } = this.needs
     const members = deadpool.members.slice(0, maxSampledMembers)
     const levels = supportedLevels.whole()
-    const states = this.needs.lostServers.forReport()
+    const states = { ...this.needs.lostServers.forReport(), ...this.needs.unreachable.forReport() }
     const text = JSON.stringify([members, levels, states, [...children.all()].map((child) => child.link)])
     const sendMembers = text !== this.#sentMembers
     this.#sentMembers = text

@@ -13,7 +13,7 @@ import {
 } from '../storage/chunks.js'
 import { later, origin } from '../loss/expiry-marks.js'
 import { within, type Range } from '../storage/ranges.js'
-import type { Skip, SkipOrigin } from '../loss/skips.js'
+import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
 import type { Chunk } from '../storage/store.js'
 import type { ArchiveParts } from '../archive-parts.js'
 import type { Loss } from '../loss/lost-topics.js'
@@ -110,11 +110,14 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   }
   const { rows } = archive.forgotten
   const tracked = forgotten.tracked.slice(0, maxMarks)
-  const isInRange = ([epoch, index]: Skip | SkipOrigin): boolean =>
+  const isInRange = ([epoch, index]: Skip | SkipOrigin | SkipTopics): boolean =>
     epoch === range.epoch && index > range.from && index <= range.to
   const skipOrigins = archive.skips.origins
     .filter(isInRange)
     .map(([, index, ranges]) => [index, ranges] as const)
+  const skipTopics = archive.skips.topics
+    .filter(isInRange)
+    .map(([, index, topics]) => [index, topics] as const)
   return {
     range,
     removed,
@@ -127,6 +130,7 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
       .filter(isInRange)
       .map(([, index, publisher, from, to]) => ({ index, publisher, from, to })),
     ...(skipOrigins.length > 0 && { skipOrigins }),
+    ...(skipTopics.length > 0 && { skipTopics }),
     ages: archive.ages.marks,
   }
 }
@@ -194,6 +198,7 @@ export function importPart(
   archive.skips.add(
     part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]),
     part.skipOrigins?.map((origin) => [epoch, ...origin]),
+    part.skipTopics?.map((topics) => [epoch, ...topics]),
   )
   archive.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))
 }

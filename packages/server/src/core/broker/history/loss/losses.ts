@@ -13,6 +13,7 @@ import type { PolicyTable, Rules } from '../eviction/rules.js'
 import type { Selection } from '../reading/scan.js'
 import type { CommonParts } from '../../common/parts.js'
 import { between, coarsened, type Interval } from '../storage/intervals.js'
+import { mayConcern, type Interest } from './skipped-topics.js'
 
 export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
   readonly archive: Pick<
@@ -123,13 +124,24 @@ export class Losses {
     return lacking
   }
 
+  get hasSkips(): boolean {
+    return this.needs.archive.skips.rows.length > 0
+  }
+
   /**
-   * The number of messages that were lost when a partition healed, as recorded by the `skip` entries in this interval.
+   * The number of messages that were lost when a partition healed, as recorded by those `skip` entries in this
+   * interval that concern the subscriber.
    */
-  skippedIn([after, upTo]: Interval): number {
+  skippedIn([after, upTo]: Interval, interest: Interest): number {
     const { archive, log } = this.needs
+    const verdicts = new Map<LogIndex, boolean>()
     return archive.skips.rows
-      .filter(([epoch, index]) => index > after && index <= upTo && log.epochAt(index) === epoch)
+      .filter(([epoch, index]) => {
+        if (index <= after || index > upTo || log.epochAt(index) !== epoch) return false
+        if (!verdicts.has(index))
+          verdicts.set(index, mayConcern(archive.skips.topicsAt(epoch, index), interest))
+        return verdicts.get(index)
+      })
       .reduce((sum, [, , , from, to]) => sum + Math.max(0, to - from + 1), 0)
   }
 

@@ -154,7 +154,7 @@ function boundariesIn(sorted: readonly Names[]): boolean[] {
   return likeness.map((common) => common < limit)
 }
 
-function mayMatchIn(filter: string): (range: LostRange) => boolean {
+export function mayMatchIn(filter: string): (range: Names) => boolean {
   const isExact = filter === '' || isExactFilter(filter)
   const literal = isExact ? filter : filter.replace(/[+#].*/s, '')
   const prefix = shortened(literal)

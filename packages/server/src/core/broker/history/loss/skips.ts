@@ -4,6 +4,7 @@
  * has.
  */
 import type { Epoch, LogIndex, PublisherId } from '@jwp/protocol'
+import type { SkippedTopicList } from '@jwp/protocol/internal'
 import { cut, type Slice } from '../storage/chunks.js'
 import { without, type Range } from '../storage/ranges.js'
 
@@ -18,15 +19,21 @@ export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: Publisher
  */
 export type SkipOrigin = readonly [epoch: Epoch, index: LogIndex, ranges: readonly Range[]]
 
+/** The position of a `skip` entry, and the topics that it lists. */
+export type SkipTopics = readonly [epoch: Epoch, index: LogIndex, topics: SkippedTopicList]
+
 /** An inclusive range of a publisher's sequence numbers. */
 type Numbers = readonly [from: number, to: number]
 
 const maxSkips = 10_000
+/** The topics are kept for this many of the newest `skip` entries. An older one concerns every subscriber. */
+const maxTopicLists = 16
 
 export class Skips {
   #rows: readonly Skip[] = []
   readonly #byPublisher = new Map<PublisherId, Skip[]>()
   readonly #origins = new Map<string, SkipOrigin>()
+  readonly #topics = new Map<string, SkipTopics>()
 
   get rows(): readonly Skip[] {
     return this.#rows
@@ -36,12 +43,28 @@ export class Skips {
     return [...this.#origins.values()]
   }
 
+  get topics(): SkipTopics[] {
+    return [...this.#topics.values()]
+  }
+
+  /** The positions of the recorded `skip` entries, each once. */
+  get positions(): Skip[] {
+    return [...new Map(this.#rows.map((skip) => [positionOf(skip), skip])).values()]
+  }
+
+  /** Undefined if the topics of that `skip` entry are not known. */
+  topicsAt(epoch: Epoch, index: LogIndex): SkippedTopicList | undefined {
+    return this.#topics.get(positionOf([epoch, index]))?.[2]
+  }
+
   /**
    * Records `skip` entries.
    * @param origins where the skipped messages were in the other side's log; older releases do not record this
    */
-  add(skips: readonly Skip[], origins: readonly SkipOrigin[] = []): void {
+  add(skips: readonly Skip[], origins: readonly SkipOrigin[] = [], topics: readonly SkipTopics[] = []): void {
     if (skips.length === 0) return
+    for (const each of topics) this.#topics.set(positionOf(each), each)
+    for (const position of [...this.#topics.keys()].slice(0, -maxTopicLists)) this.#topics.delete(position)
     const known = new Set(this.#rows.map(String))
     this.#rows = [...this.#rows, ...skips.filter((skip) => !known.has(String(skip)))].slice(-maxSkips)
     this.#byPublisher.clear()
@@ -101,7 +124,7 @@ export class Skips {
   }
 }
 
-const positionOf = ([epoch, index]: Skip | SkipOrigin): string => `${index} ${epoch}`
+const positionOf = ([epoch, index]: readonly [Epoch, LogIndex, ...unknown[]]): string => `${index} ${epoch}`
 
 const endOf = (log: readonly Range[], epoch: Epoch): LogIndex =>
   log.find((range) => range.epoch === epoch)?.to ?? 0

@@ -351,11 +351,16 @@ export class Reader {
    * that range.
    */
   missedIn(after: LogIndex, upTo: LogIndex): number {
-    const skipped =
-      this.#request.ignoresSkips === true
-        ? 0
-        : this.needs.losses.skippedIn([after, Math.min(upTo, this.#common)])
-    return this.lostIn(after, upTo) + skipped
+    const { ignoresSkips = false, filters, broadcasts, durable = [], reliableOnly = false } = this.#request
+    const lost = this.lostIn(after, upTo)
+    if (ignoresSkips || !this.needs.losses.hasSkips) return lost
+    const interest = {
+      filters: reliableOnly ? durable : [...filters, ...durable],
+      broadcasts,
+      reliableOnly,
+      mayRead: (topic: string) => this.#mayRead(topic, Infinity),
+    }
+    return lost + this.needs.losses.skippedIn([after, Math.min(upTo, this.#common)], interest)
   }
 
   /** Like `missedIn`, but excludes the messages that `skip` entries stand for, which were never in this log. */

@@ -8,7 +8,7 @@ import { MessageAges, type AgeMark } from './message-ages.js'
 import { union, within, without, type Range } from './ranges.js'
 import { RecentBatches } from '../reading/recent-batches.js'
 import type { PolicyTable } from '../eviction/rules.js'
-import { Skips, type Skip, type SkipOrigin } from '../loss/skips.js'
+import { Skips, type Skip, type SkipOrigin, type SkipTopics } from '../loss/skips.js'
 import type { Batch, Chunk, HistoryStore, HistoryWrite } from './store.js'
 import { TopicRows } from './topic-rows.js'
 
@@ -19,6 +19,7 @@ export interface ArchiveState {
   /** Loss positions by durable filter. Absent in state that older releases wrote. */
   readonly tracked?: ExpiryMarkRows
   readonly skipOrigins?: readonly SkipOrigin[]
+  readonly skipTopics?: readonly SkipTopics[]
   readonly byName?: NamedLosses
   readonly damage?: readonly DamageRow[]
   /** The loss counts, stored so that operators still see them after a restart. */
@@ -74,7 +75,7 @@ export class Archive {
     const state = store.state() as ArchiveState | undefined
     if (state === undefined) return
     this.#coverage = state.coverage
-    this.skips.add(state.skips, state.skipOrigins)
+    this.skips.add(state.skips, state.skipOrigins, state.skipTopics)
     this.untracked = state.untracked
     this.earlierLosses = state.losses ?? []
     this.damage.rows = state.damage ?? []
@@ -123,6 +124,7 @@ export class Archive {
       coverage,
       skips: skips.rows,
       skipOrigins: skips.origins,
+      skipTopics: skips.topics,
       untracked,
       forgotten,
       tracked,

@@ -1,0 +1,121 @@
+/**
+ * Lists the topics of the messages that this server's log has dropped, for the `skip` entry that replaces them in a
+ * merge. The archive either stores each such message or has recorded its removal.
+ */
+import { isReservedTopic, type LogIndex, type Timestamp } from '@jwp/protocol'
+import type { SkippedTopicList, TopicNames } from '@jwp/protocol/internal'
+import type { LogView } from '../../../replication/services.js'
+import type { Archive } from '../storage/archive.js'
+import type { Losses } from './losses.js'
+import { LostTopics } from './lost-topics.js'
+
+export interface DroppedTopicsNeeds {
+  readonly log: Pick<LogView, 'base' | 'epochAt'>
+  readonly archive: Pick<Archive, 'forgotten' | 'skips' | 'store' | 'topics'>
+  readonly losses: Pick<Losses, 'holes'>
+}
+
+/** The most characters in each list of topics. Every server stores the lists with its history. */
+const maxListLength = 16_384
+/** More topics than this are summarised by ranges of names, which is quicker than finding filters for them. */
+const maxGeneralised = 20_000
+/** Only this many leading levels of a topic are replaced by wildcards. */
+const maxLevels = 8
+
+interface Collected {
+  readonly filters: Set<string>
+  readonly ranges: (readonly [low: string, high: string])[]
+}
+
+/** The topics of the dropped messages after this index. Undefined if some of them are not known. */
+export function droppedTopics(needs: DroppedTopicsNeeds, after: LogIndex): SkippedTopicList | undefined {
+  const { archive, log, losses } = needs
+  const { ranges, unnamed } = archive.forgotten.byName
+  if (unnamed.index > after || losses.holes.some(({ to }) => to > after)) return undefined
+  const [reliable, others]: [Collected, Collected] = [
+    { filters: new Set(), ranges: [] },
+    { filters: new Set(), ranges: [] },
+  ]
+  for (const { topic, count, newestTimestamp, reliableUpTo, ...row } of archive.topics.all.values()) {
+    const storesAny = (upTo: Timestamp): boolean => count > 0 && storesAfter(needs, topic, upTo, after)
+    const isStored = storesAny(newestTimestamp)
+    if (row.removedReliableIndex > after || (isStored && storesAny(reliableUpTo))) reliable.filters.add(topic)
+    else if (row.removedIndex > after || isStored) others.filters.add(topic)
+  }
+  for (const { low, high, index, reliableIndex } of ranges)
+    if (index > after) (reliableIndex > after ? reliable : others).ranges.push([low, high])
+  // The dropped entries may include the `skip` entries of an earlier merge.
+  for (const [epoch, index] of archive.skips.positions) {
+    if (index <= after || index > log.base || log.epochAt(index) !== epoch) continue
+    const earlier = archive.skips.topicsAt(epoch, index)
+    if (earlier === undefined) return undefined
+    add(reliable, earlier.reliable)
+    add(others, earlier.others)
+  }
+  return { reliable: shortened(reliable), others: shortened(others) }
+}
+
+/** Whether the topic's newest chunk up to this timestamp may have messages after the index. */
+function storesAfter(
+  { archive, log }: DroppedTopicsNeeds,
+  topic: string,
+  upTo: Timestamp,
+  after: LogIndex,
+): boolean {
+  // A chunk that was copied from another side of a partition has indexes of another log, and may hide one of ours.
+  for (const { first, last, batch } of archive.store.ofTopic(topic, upTo, true))
+    return last > after || log.epochAt(first) !== batch.epoch
+  return false
+}
+
+function add(to: Collected, { filters, ranges }: TopicNames): void {
+  for (const filter of filters) to.filters.add(filter)
+  to.ranges.push(...ranges)
+}
+
+const lengthOf = (names: Iterable<string>): number =>
+  [...names].reduce((sum, name) => sum + name.length + 3, 0)
+
+/** Fits topics into the size limit: as they are, else as filters, else as ranges of names. */
+export function shortened({ filters, ranges }: Collected): TopicNames {
+  while (filters.size <= maxGeneralised && lengthOf(filters) > maxListLength && generalise(filters));
+  const isShort = lengthOf(filters) <= maxListLength
+  const merged = new LostTopics()
+  const all = isShort ? ranges : [...ranges, ...[...filters].map(rangeOf)]
+  for (const [low, high] of all) merged.add({ low, high, index: 1, timestamp: 1, reliableIndex: 1 })
+  return { filters: isShort ? [...filters] : [], ranges: merged.ranges.map(({ low, high }) => [low, high]) }
+}
+
+/** The range of names that contains every topic of this filter. */
+function rangeOf(filter: string): readonly [string, string] {
+  const prefix = filter.replace(/\+.*/s, '')
+  return [prefix, prefix === filter ? filter : `${prefix}\uffff`]
+}
+
+/**
+ * Replaces topics that differ in only one level by a filter, the largest sets first, until the list is short enough. A
+ * fleet's `devices/1/state`, `devices/2/state` and so on become `devices/+/state`.
+ * @returns whether anything was replaced
+ */
+function generalise(names: Set<string>): boolean {
+  const sets = new Map<string, string[]>()
+  for (const name of names) {
+    const levels = name.split('/')
+    for (let k = isReservedTopic(name) || name === '' ? 1 : 0; k < Math.min(levels.length, maxLevels); k++) {
+      if (levels[k] === '+') continue
+      const filter = levels.with(k, '+').join('/')
+      ;(sets.get(filter) ?? sets.set(filter, []).get(filter)!).push(name)
+    }
+  }
+  const before = names.size
+  let length = lengthOf(names)
+  for (const [filter, members] of [...sets].sort(([, a], [, b]) => b.length - a.length)) {
+    const left = members.filter((name) => names.has(name))
+    if (length <= maxListLength) break
+    if (left.length < 2) continue
+    for (const name of left) names.delete(name)
+    names.add(filter)
+    length += lengthOf([filter]) - lengthOf(left)
+  }
+  return names.size < before
+}

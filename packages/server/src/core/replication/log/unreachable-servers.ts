@@ -1,0 +1,83 @@
+/**
+ * Decides whether the log must be kept beyond its age limit, because a server may be on the other side of a partition.
+ * The merge can then exchange everything that the two sides have accepted meanwhile.
+ *
+ * Only the root probes the servers outside its tree, so it decides for the whole tree.
+ */
+import { sameEndpoint, type Address } from '@jwp/protocol'
+import type { TreeParts } from '../parts.js'
+import type { TreeListener } from '../tree/tree-listener.js'
+
+/** How long the log is still kept after the last server has returned, so that the merge reaches every server first. */
+const mergeMs = 10_000
+
+export interface UnreachableServersNeeds extends Pick<
+  TreeParts,
+  'children' | 'deadpool' | 'log' | 'lostServers' | 'options' | 'role' | 'time'
+> {
+  /** For a root: the known servers outside its tree that do not refuse connections. */
+  readonly silent: () => readonly Address[]
+  readonly onChanged: () => void
+}
+
+export class UnreachableServers implements TreeListener {
+  #isAny = false
+  #keepsUntilMs = -Infinity
+  /** When this server started, if it resumed a stored log and has not had a parent since. */
+  #resumedMs: number | undefined
+  #hasStarted = false
+
+  constructor(private readonly needs: UnreachableServersNeeds) {}
+
+  get keepsLog(): boolean {
+    return this.#isAny || this.needs.time.nowMs < this.#keepsUntilMs
+  }
+
+  /** The root's decision, as a field of the message SOME. */
+  forReport(): { readonly unreachable?: true } {
+    return this.#isAny ? { unreachable: true } : {}
+  }
+
+  /** Adopts the root's decision. */
+  learned(isAny: boolean): void {
+    const { options, time, onChanged } = this.needs
+    if (isAny === this.#isAny) return
+    this.#isAny = isAny
+    this.#keepsUntilMs = time.nowMs + Math.min(mergeMs, options.limits.retentionMs)
+    onChanged()
+  }
+
+  parentFound(): void {
+    this.#hasStarted = true
+    this.#resumedMs = undefined
+  }
+
+  /** Call before entries are dropped. */
+  check(): void {
+    const { log, role, time } = this.needs
+    if (!this.#hasStarted && !role.isRoot && log.last > 0) this.#resumedMs = time.nowMs
+    this.#hasStarted = true
+    if (role.isRoot) this.learned(this.#findsAny())
+  }
+
+  #findsAny(): boolean {
+    const { children, deadpool, lostServers, options, time, silent } = this.needs
+    const { awaitServersMs } = options.timing
+    // In strict mode only one side commits, so a merge has nothing to exchange.
+    if (awaitServersMs === undefined || options.strict !== undefined) return false
+    const isRecent = (sinceMs = -Infinity): boolean => time.nowMs - sinceMs < awaitServersMs
+    // A restarted server does not know which of its contacts were still in the cluster, so it waits for all of them.
+    const awaited = deadpool.contacts.filter(
+      ({ name }) =>
+        isRecent(lostServers.lostAtMs(name)) || (isRecent(this.#resumedMs) && !lostServers.knows(name)),
+    )
+    if (awaited.length === 0) return false
+    // A server that refuses connections has usually crashed. But firewalls and proxies refuse too, so a side that has
+    // lost most of its cluster does not rely on that.
+    const absent = deadpool.candidates().filter((address) => isAmong(awaited, address))
+    return absent.length > children.treeSize() || silent().some((address) => isAmong(awaited, address))
+  }
+}
+
+const isAmong = (servers: readonly Address[], address: Address): boolean =>
+  servers.some((each) => sameEndpoint(each, address))
