@@ -43,7 +43,7 @@ export interface MessageMeta {
   readonly receipt?: readonly [id: number, hash: number]
   /**
    * Set beside `receipt` if the client has sent the message before, perhaps to a server that has failed. Requires
-   * feature level 5.
+   * feature level 5. Beside `origin` it means that the client may have done so, and is read from feature level 7.
    */
   readonly resent?: true
   /**

@@ -2,6 +2,7 @@
 import { asEpoch, asLinkId, asPublisherId, fromWire, LogRun, toWire, type ServerMessage } from '@jwp/protocol'
 import { defaultLimits, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
+import { Voids } from '#dist/core/broker/common/voids.js'
 import { chunkOf, inChunks } from '#dist/core/broker/history/storage/chunks.js'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
 import { createHistory } from '#dist/core/broker/history/create-history.js'
@@ -36,7 +37,7 @@ function createCluster() {
       historyStore: medium === 'disk' ? store : undefined,
       time,
       policies,
-      persistent: { voids: new Set(), pending: () => [] },
+      persistent: { voids: new Voids(), pending: () => [] },
       presence: { rows: () => [] },
       options: {
         limits: defaultLimits,

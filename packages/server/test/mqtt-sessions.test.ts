@@ -1,6 +1,7 @@
 /** The rules that keep MQTT's guarantees when a server dies or is cut off. */
 import test from 'ava'
 import { asEpoch, asPublisherId, buildRecord, endingFor, LogRun, type MessageMeta } from '@jwp/protocol'
+import { joinedInLog } from '@jwp/protocol/internal'
 import type { mqtt } from '@jwp/server/core'
 import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
 import type { ProgressRow } from '#dist/core/broker/mqtt-sessions/rows.js'
@@ -15,12 +16,13 @@ const epoch = asEpoch('1.a')
  * Creates a session table for one MQTT session. Connection N of the session is at server `sN` and has the stamp N. A
  * connection with a higher stamp takes the session over.
  */
-function projection() {
+function projection(level = 7) {
   const table = new PersistentSessions(
     partial({
       platform,
       log: { lastOf: (_epoch, within) => within },
       time: { nowMs: 0 },
+      clusterLevel: { inLog: level },
       onConnected: () => undefined,
     }),
   )
@@ -40,9 +42,11 @@ function projection() {
       },
       index,
     )
+  const bodyOf = (meta: MessageMeta) =>
+    buildRecord(Uint8Array.of(1), { session: 'k', ...meta }, endingFor('u', platform), platform)!
   /** @returns whether the message is delivered to subscribers */
   const publish = (server: number, meta: MessageMeta) => {
-    const body = buildRecord(Uint8Array.of(1), { session: 'k', ...meta }, endingFor('u', platform), platform)!
+    const body = bodyOf(meta)
     table.applyActivities(LogRun.of({ ...entry(server, body), kind: 'activity', topic: 't' }), index)
     return !table.voids.has(index)
   }
@@ -53,6 +57,18 @@ function projection() {
     connect: (stamp: number) =>
       log(stamp, { does: 'connect', isClean: false, username: 'u', clientId: 'c', expiryMs: 9_000, will }),
     receive: (stamp: number, id: number, hash: number) => publish(stamp, { stamp, receipt: [id, hash] }),
+    receiveOnce: (stamp: number, id: number, resent?: true) =>
+      publish(stamp, { origin: [stamp, id, 100], ...(resent && { resent }) }),
+    /** Publishes one batch of QoS 1 messages to one topic. @returns the packet ids of those that are delivered */
+    receiveBatch: (stamp: number, ids: number[]) => {
+      const first = index + 1
+      const runs = ids.map((id) => {
+        const body = bodyOf({ origin: [stamp, id, 100] })
+        return LogRun.of({ ...entry(stamp, body), kind: 'activity', topic: 't' })
+      })
+      table.applyActivities(joinedInLog(runs), first)
+      return ids.filter((_, k) => !table.voids.has(first + k))
+    },
     publishWill: (stamp: number, server: number) => publish(server, { stamp }),
   }
 }
@@ -67,6 +83,27 @@ test('a QoS 2 message that arrives late from a dead server is discarded if the c
   t.true(receive(1, 8, 200))
   t.false(receive(2, 8, 200))
   t.true(receive(2, 7, 100), 'a released id may carry the same payload again')
+})
+
+test('each late QoS 1 message of a batch is discarded if the client has resent it, and delivered otherwise', (t) => {
+  const { connect, receiveBatch } = projection()
+  connect(1)
+  connect(2)
+  t.deepEqual(receiveBatch(2, [2, 4, 5]), [2, 4, 5])
+  t.deepEqual(receiveBatch(1, [1, 2, 3, 4, 5, 6, 2]), [1, 3, 6, 2])
+})
+
+test('a QoS 1 resend cancels the original and an earlier resend, in either order', (t) => {
+  const { connect, receiveOnce } = projection()
+  for (const stamp of [1, 2, 3]) connect(stamp)
+  t.deepEqual([receiveOnce(3, 7, true), receiveOnce(1, 7), receiveOnce(2, 7, true)], [true, false, false])
+  t.deepEqual([receiveOnce(3, 8, true), receiveOnce(2, 8, true), receiveOnce(1, 8)], [true, false, false])
+})
+
+test('below feature level 7, a QoS 1 resend cancels one late copy, as it does at older servers', (t) => {
+  const { connect, receiveOnce } = projection(6)
+  for (const stamp of [1, 2, 3]) connect(stamp)
+  t.deepEqual([receiveOnce(3, 7, true), receiveOnce(2, 7, true), receiveOnce(1, 7)], [true, false, true])
 })
 
 test("a PUBREL from a superseded connection does not release the new connection's packet id", (t) => {

@@ -27,6 +27,7 @@ import { createHistory } from './history/create-history.js'
 import { Reader, type ReadRequest } from './history/reading/reader.js'
 import type { HistoryStore } from './history/storage/store.js'
 import type { Registration } from './logins/registration.js'
+import { EarlierWills } from './mqtt-sessions/earlier-wills.js'
 import { Isolation } from './mqtt-sessions/isolation.js'
 import { OperationBatcher } from './mqtt-sessions/operation-batcher.js'
 import { PersistentSessions } from './mqtt-sessions/persistent-sessions.js'
@@ -212,6 +213,7 @@ function createSubscriberState(state: SessionState) {
   const tracker = new PresenceTracker({ ...state, durableCursors, streams })
   const readingRights = new ReadingRights({ ...state, ownRules })
   const readerNeeds = { ...state, readingRights }
+  const isolation = new Isolation(state)
   return {
     ownRules,
     clientWindows,
@@ -224,6 +226,7 @@ function createSubscriberState(state: SessionState) {
     openReader: (request: ReadRequest) => new Reader(readerNeeds, request),
     memberRights: new MemberRights(state),
     provisional: new ProvisionalAccounts(),
-    isolation: new Isolation(state),
+    isolation,
+    earlierWills: new EarlierWills({ ...state, isolation }),
   }
 }

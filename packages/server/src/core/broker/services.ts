@@ -61,7 +61,8 @@ export interface PersistentSessionServices {
     'persistent',
     'all' | 'connectedAt' | 'formerOf' | 'get' | 'onChanged' | 'onDeleted' | 'onLost' | 'sessions'
   >
-  readonly isolation: Only<'isolation', 'holdsAcknowledgements' | 'isSuspected'>
+  readonly isolation: Only<'isolation', 'holdsAcknowledgements'>
+  readonly earlierWills: Only<'earlierWills', 'waitsUntilMs'>
   readonly levelGate: Only<'levelGate', 'open'>
   readonly sessionOperations: Only<'sessionOperations', 'add' | 'committed' | 'positionAt'>
   readonly admission: Parts['admission']

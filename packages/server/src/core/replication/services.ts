@@ -104,8 +104,11 @@ export interface TreeServices {
   >
   readonly liveness: Pick<Liveness, 'longStallEndedMs'>
   readonly children: Pick<Children, 'all' | 'count' | 'get' | 'treeSize'>
-  readonly deadpool: Pick<Deadpool, 'absent' | 'contacts' | 'heirs' | 'members' | 'path' | 'refused'>
-  readonly lostServers: Pick<LostServers, 'isLost'>
+  readonly deadpool: Pick<
+    Deadpool,
+    'absent' | 'candidates' | 'contacts' | 'heirs' | 'members' | 'path' | 'refused'
+  >
+  readonly lostServers: Pick<LostServers, 'isLost' | 'lostAtMs'>
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
   readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs'>
   readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'timedOut'>

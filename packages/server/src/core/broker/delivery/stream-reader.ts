@@ -131,7 +131,7 @@ export class StreamReader implements LogProjection {
           bytes += this.#pass(stream, uniformEnd(run, k, end) - k)
           continue
         }
-        const whole = uniformFrom(run, k, end)
+        const whole = uniformFrom(run, k, this.needs.persistent.voids.seriesEnd(run, before + 1, k, end))
         const stretch = skipsExpired ? firstStretchOf(this.needs, whole) : undefined
         const part = stretch === undefined ? whole : whole.slice(0, stretch.count)
         const hidden = stretch?.isExpired === true ? part.count : this.#hiddenIn(part, first, isBehind)

@@ -19,7 +19,7 @@ import {
   type Refusal,
   type Timestamp,
 } from '@jwp/protocol'
-import { levelSeven, topicAt, uniformEnd } from '@jwp/protocol/internal'
+import { levelSeven, topicAt } from '@jwp/protocol/internal'
 import { bodyOf } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 import { mayConcern, skippedTopicsAt } from '../history/loss/skipped-topics.js'
@@ -137,7 +137,7 @@ export class Groups extends GroupRows {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count && this.all.size > 0;) {
-      const end = uniformEnd(run, k)
+      const end = this.needs.persistent.voids.seriesEnd(run, first, k)
       const topic = topicAt(run, k)
       if (topic !== undefined)
         this.#offer(topic, end - k - (this.needs.persistent.voids.has(first + k) ? 1 : 0))
@@ -183,9 +183,7 @@ export class Groups extends GroupRows {
   #skipped(index: LogIndex): void {
     const { clusterLevel, log } = this.needs
     const topics = clusterLevel.inLog >= levelSeven ? skippedTopicsAt(log, index) : undefined
-    const lost = log
-      .skippedAt(index)
-      .reduce((sum, [, from, to]) => sum + Math.max(0, to - from + 1), 0)
+    const lost = log.skippedAt(index).reduce((sum, [, from, to]) => sum + Math.max(0, to - from + 1), 0)
     for (const group of [...this.all.values()]) {
       const { filter, lifetime } = group.row
       if (mayConcern(topics, { filters: [filter], broadcasts: false, reliableOnly: lifetime === 'shared' }))

@@ -2,7 +2,7 @@
  * Distinguishes a network partition from a crash, as far as possible: connections to a crashed server are refused,
  * whereas those to a partitioned server get no answer.
  */
-import { sameEndpoint, type PublisherId } from '@jwp/protocol'
+import { sameEndpoint, type Address, type PublisherId } from '@jwp/protocol'
 import type { CommonParts } from '../common/parts.js'
 
 export class Isolation {
@@ -22,20 +22,19 @@ export class Isolation {
     return untilMs > time.nowMs && merging.silent().length > 0
   }
 
-  /**
-   * Whether this server may be cut off, so that a message published here could reach the cluster only after its client
-   * has resent it elsewhere.
-   */
-  get isSuspected(): boolean {
-    const { role, strict } = this.needs
-    return role.isOrphan || this.holdsAcknowledgements || (strict?.availability.service ?? 'on') !== 'on'
-  }
-
   /** For the root: whether this server, which has left the tree, may still be running. */
   isSilent(server: PublisherId): boolean {
-    const { merging, deadpool } = this.needs
+    return this.#isAmong(this.needs.merging.silent(), server)
+  }
+
+  /** For the root: whether this server is outside the tree and refuses connections. */
+  hasCrashed(server: PublisherId): boolean {
+    return this.#isAmong(this.needs.deadpool.candidates(), server) && !this.isSilent(server)
+  }
+
+  #isAmong(addresses: readonly Address[], server: PublisherId): boolean {
     // The address of a configured parent or peer has no server name, so match it through the contact list.
-    const own = deadpool.contacts.filter(({ name }) => server.startsWith(`${name}#`))
-    return merging.silent().some((address) => own.some((contact) => sameEndpoint(contact, address)))
+    const own = this.needs.deadpool.contacts.filter(({ name }) => server.startsWith(`${name}#`))
+    return addresses.some((address) => own.some((contact) => sameEndpoint(contact, address)))
   }
 }

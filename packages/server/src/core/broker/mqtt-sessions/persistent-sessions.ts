@@ -16,11 +16,12 @@ import {
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
-import { hasMetaMember, publisherAt, timestampAt, uniformEnd } from '@jwp/protocol/internal'
+import { hasMetaMember, levelSeven, publisherAt, timestampAt, uniformEnd } from '@jwp/protocol/internal'
 import type { Restart } from '../../replication/services.js'
 import { bodyOf, defined } from '../common/keyed-table.js'
 import type { ConnectionListener } from '../common/connection-change.js'
 import { commonIndex } from '../common/positions.js'
+import { Voids } from '../common/voids.js'
 import {
   deliveredTest,
   formerName,
@@ -37,7 +38,10 @@ import {
 import { SessionRows } from './session-rows.js'
 import type { CommonParts } from '../common/parts.js'
 
-export interface PersistentSessionsNeeds extends Pick<CommonParts, 'log' | 'platform' | 'time'> {
+export interface PersistentSessionsNeeds extends Pick<
+  CommonParts,
+  'clusterLevel' | 'log' | 'platform' | 'time'
+> {
   /** Called when the log records a connection at `server`, or that `server` is alive. */
   readonly onConnected: (server: PublisherId) => void
 }
@@ -63,11 +67,7 @@ interface EntryContext {
 }
 
 export class PersistentSessions extends SessionRows {
-  /**
-   * The log indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first of a series of
-   * messages with the same publisher, topic and retain flag.
-   */
-  readonly voids = new Set<LogIndex>()
+  readonly voids = new Voids()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   #lastRow: SubscriptionRow | undefined
@@ -76,6 +76,8 @@ export class PersistentSessions extends SessionRows {
    */
   onChanged: (key?: string) => void = () => undefined
   onConnection: ConnectionListener = () => undefined
+  /** Called when a connection with a will begins a session under a client id that had none. */
+  onNewWill: (key: string, topic: string) => void = () => undefined
   /** Called when an operator deletes the session of a connection. */
   onDeleted: (key: string, stamp: number) => void = () => undefined
   /** Called when the root ends a connection of a server that is gone. */
@@ -120,10 +122,12 @@ export class PersistentSessions extends SessionRows {
 
   /**
    * Detects duplicates and cancelled wills. In each series of messages with the same publisher, topic and retain flag,
-   * only the first is checked: a will or a possible duplicate is always published so that it begins a series.
+   * only the first is checked: a will or a possible duplicate is published so that it begins a series. From feature
+   * level 7, a QoS 1 message need not, so all messages are checked while any session may have resent some.
    */
   applyActivities(run: LogRun, first: LogIndex): void {
-    for (let k = 0; k < run.count; k = uniformEnd(run, k))
+    const checksAll = this.expectsResends && this.needs.clusterLevel.inLog >= levelSeven
+    for (let k = 0; k < run.count; k = checksAll ? k + 1 : uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
         this.voids.add(first + k)
   }
@@ -138,7 +142,8 @@ export class PersistentSessions extends SessionRows {
     const { session, stamp, receipt, origin, resent } = metaOf(run.bodyAt(k), this.needs.platform)
     if (session === undefined) return true
     const timestamp = timestampAt(run, k)
-    const isFirst = origin?.length !== 3 || this.#receiveResendable(index, session, origin, timestamp)
+    const isFirst =
+      origin?.length !== 3 || this.#receiveResendable(index, session, origin, timestamp, resent === true)
     if (stamp === undefined) return isFirst
     const counts =
       receipt === undefined
@@ -164,17 +169,17 @@ export class PersistentSessions extends SessionRows {
 
   override truncateTo(end: LogIndex): void {
     super.truncateTo(end)
-    for (const index of this.voids) if (index > end) this.voids.delete(index)
+    this.voids.keepOnly(0, end)
   }
 
   override settle(base: LogIndex): void {
     super.settle(base)
-    for (const index of this.voids) if (index <= base) this.voids.delete(index)
+    this.voids.keepOnly(base, Infinity)
   }
 
   override restart(restart: Restart): void {
     super.restart(restart)
-    this.voids.clear()
+    this.voids.keepOnly(0, 0)
     this.#endedMs.clear()
   }
 
@@ -280,6 +285,7 @@ export class PersistentSessions extends SessionRows {
       ...(keepsResends && { resendsUntil }),
     })
     if (will !== undefined) this.set(index, key, ['w', stamp], will)
+    if (will !== undefined && before === undefined) this.onNewWill(key, will.topic)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['p'], { mark: index, acknowledged: [], assigned: [] })
     if (wasConnected) {
@@ -431,22 +437,34 @@ export class PersistentSessions extends SessionRows {
   /**
    * Deduplicates a QoS 1 message. @returns false if it arrives late from an earlier connection, and the client has
    * resent it since
+   * @param isMarked the message may be a resend itself
    */
   #receiveResendable(
     index: LogIndex,
     key: string,
     [stamp, id, hash]: readonly [number, number, number],
     timestamp: Timestamp,
+    isMarked: boolean,
   ): boolean {
     const row = this.sessions.get(key)
     if (row === undefined || stamp < row.createdBy) return true
-    const name = `${id}.${hash}.1`
-    const isResent = (this.get(key, 'r', name) ?? 0) > stamp
-    // Each resend cancels only one late message, since another may have had the same packet id and payload.
-    if (isResent) this.set(index, key, ['r', name], undefined)
-    else if (stamp === row.stamp && timestamp < (row.resendsUntil ?? 0) && this.sizeOf(key) < maxResends)
-      this.set(index, key, ['r', name], stamp)
-    return !isResent
+    const isLevelSeven = this.needs.clusterLevel.inLog >= levelSeven
+    const mayBeResend = isMarked && isLevelSeven
+    if (stamp >= row.stamp) {
+      const isRecorded = (mayBeResend ? 0 : timestamp) < (row.resendsUntil ?? 0)
+      if (stamp === row.stamp && isRecorded && this.sizeOf(key) < maxResends)
+        this.set(index, key, ['r', `${id}.${hash}.1`], stamp)
+      return true
+    }
+    const [unused, used] = [`${id}.${hash}.1`, `${id}.${hash}.0`]
+    const resentBy = this.get(key, 'r', unused) ?? 0
+    // A client that fails over twice leaves a resend in a second server's queue. That copy is cancelled as well.
+    if (mayBeResend && Math.max(resentBy, this.get(key, 'r', used) ?? 0) > stamp) return false
+    if (resentBy <= stamp) return true
+    // Each resend cancels only one late original, since another may have had the same packet id and payload.
+    this.set(index, key, ['r', unused], undefined)
+    if (isLevelSeven) this.set(index, key, ['r', used], resentBy)
+    return false
   }
 
   /**

@@ -4,6 +4,7 @@
 import { asPublisherId, type LogEntry, type LogIndex } from '@jwp/protocol'
 import type { DisconnectReason } from '@jwp/protocol/internal'
 import { DeadlineQueue } from '../../base/deadline-queue.js'
+import type { EarlierWills } from './earlier-wills.js'
 import type { Isolation } from './isolation.js'
 import { noWait, type OperationBatcher, type PendingEntry } from './operation-batcher.js'
 import type { Operation, WillRow } from './rows.js'
@@ -16,6 +17,7 @@ export interface SessionDeadlinesNeeds extends TableParts {
   readonly sessionOperations: OperationBatcher<Operation>
   readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
   readonly isolation: Pick<Isolation, 'isSilent'>
+  readonly earlierWills: Pick<EarlierWills, 'isAnyWaiting' | 'superseded'>
   readonly publishing: { publishWill(will: WillRow): PendingEntry }
 }
 
@@ -140,6 +142,7 @@ export class SessionDeadlines {
     let counted = 0
     this.#checksAll ||= [...lost].some((server) => !this.#lost.has(server))
     this.#lost = lost
+    const superseded = this.#superseded(self)
     for (const key of this.#nextStep()) {
       const row = persistent.sessions.get(key)
       if (row !== undefined && this.#owners.isAbandoned(key, row)) {
@@ -147,7 +150,7 @@ export class SessionDeadlines {
         continue
       }
       const isConnected = row !== undefined && row.endedAt === undefined
-      if (isConnected && lost.has(row.home))
+      if (isConnected && (lost.has(row.home) || superseded.has(key)))
         this.#log({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
       // Also measure expiry on the monotonic clock, so that a jump in log timestamps expires no session early.
       const endedMs = persistent.endedMs(key) ?? -Infinity
@@ -183,6 +186,18 @@ export class SessionDeadlines {
         }
       }
     }
+  }
+
+  /** The connections at gone servers that end before the grace period does, because a new session awaits their wills. */
+  #superseded(self: string): Set<string> {
+    const { children, earlierWills, persistent, time } = this.needs
+    const gone = persistent.all('', 'g').filter(([server]) => server !== self).length
+    if (gone === 0 || !earlierWills.isAnyWaiting) return new Set()
+    // Check again soon: a refused probe would show that a server is dead.
+    this.#isDue(time.nowMs + checkEveryMs)
+    const keys = new Set(earlierWills.superseded(gone <= children.treeSize()))
+    for (const key of keys) this.#changed.add(key)
+    return keys
   }
 
   *#nextStep(): Generator<string> {

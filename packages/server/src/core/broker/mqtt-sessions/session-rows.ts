@@ -53,6 +53,13 @@ export const sessionsTable: StoredTable = {
   check: (value, key) => (shapes[key[key.indexOf('/') + 1] as keyof Parts] ?? count)(value, 'sessions'),
 }
 
+/** A will, with the session and the connection that it belongs to. */
+export interface StoredWill {
+  readonly key: string
+  readonly stamp: number
+  readonly will: rows.WillRow
+}
+
 /** One session's usage of each quota, and its numbers of packet ids and former subscriptions. */
 type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts' | 'former', number>
 
@@ -108,6 +115,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #connectedAt = new Map<string, number>()
   readonly #shares = new Map<string, number>()
+  /** The row keys of the wills, by topic. Most topics have one will, which then needs no set. */
+  readonly #wills = new Map<string, string | Set<string>>()
   /**
    * The number of records of possibly resent messages, plus the number of sessions that may still create such records.
    */
@@ -141,6 +150,19 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   /** Whether a persistent session has this `$share/NAME/FILTER`. */
   hasShare(filter: string): boolean {
     return this.#shares.has(filter)
+  }
+
+  countWillsOn(topic: string): number {
+    const paths = this.#wills.get(topic)
+    return typeof paths === 'string' ? 1 : (paths?.size ?? 0)
+  }
+
+  willsOn(topic: string): StoredWill[] {
+    const paths = this.#wills.get(topic) ?? []
+    return (typeof paths === 'string' ? [paths] : [...paths]).map((path) => {
+      const [key, stamp] = path.split('/w') as [string, string]
+      return { key, stamp: Number(stamp), will: this.get(key, 'w', stamp)! }
+    })
   }
 
   /** The session's user and its quota usage. */
@@ -210,6 +232,10 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     if (name.startsWith('s$share/'))
       add(this.#shares, name.slice(1), Number(row !== undefined) - Number(parts.has(name)))
     if (name[0] === 'r') this.#resending += Number(row !== undefined) - Number(parts.has(name))
+    if (name[0] === 'w') {
+      this.#unlistWill(path, parts.get(name) as rows.WillRow | undefined)
+      this.#listWill(path, row as rows.WillRow | undefined)
+    }
     if (row === undefined) parts.delete(name)
     else parts.set(name, row)
     if (parts.size === 0) this.#parts.delete(key)
@@ -220,6 +246,20 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     this.#count(row as rows.SessionRow | undefined, 1)
     if (row === undefined) this.#sessions.delete(key)
     else this.#sessions.set(key, row as rows.SessionRow)
+  }
+
+  #listWill(path: string, will: rows.WillRow | undefined): void {
+    if (will === undefined) return
+    const others = this.#wills.get(will.topic)
+    if (typeof others === 'object') others.add(path)
+    else this.#wills.set(will.topic, others === undefined ? path : new Set([others, path]))
+  }
+
+  #unlistWill(path: string, will: rows.WillRow | undefined): void {
+    if (will === undefined) return
+    const paths = this.#wills.get(will.topic)
+    if (typeof paths === 'object' && paths.size > 1) paths.delete(path)
+    else this.#wills.delete(will.topic)
   }
 
   #account(parts: SessionParts, name: string, row: unknown): void {

@@ -4,7 +4,7 @@
  */
 import { anonymous, answerTopicOf, maxTopicBytes, refusal, toBase64, whyNoTopic } from '@jwp/protocol'
 import type { ActivityLines, MessageMeta, Refusal, RetainMark, TopicStretch } from '@jwp/protocol'
-import { decodeProperties, encodeProperties, type StoredProperties } from '@jwp/protocol/internal'
+import { decodeProperties, encodeProperties, levelSeven, type StoredProperties } from '@jwp/protocol/internal'
 import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import { isAllowedByLogin } from '../acl/access-rules.js'
 import { mayDirectReply } from '../acl/reply-rights.js'
@@ -256,15 +256,17 @@ export class Publishing {
 
   /**
    * Queues a message for the log. Servers check only the first message of a batch for being a will or a duplicate, so
-   * such a message is preceded by a no-op entry, which starts a new batch.
+   * such a message is preceded by a no-op entry, which starts a new batch. From feature level 7, a QoS 1 message needs
+   * none.
    *
    * A will or a QoS 2 message gets the no-op even if it would start a batch anyway. It changes the session table, and
    * servers skip the work for that in a turn that applies only messages.
    */
   #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
-    const { ownEntries, turnChanges } = this.needs
+    const { levelGate, ownEntries, turnChanges } = this.needs
     const isRecorded = meta === 'will' || meta?.stamp !== undefined
-    if (isRecorded || (meta?.origin?.length === 3 && ownEntries.mayContinueRun(message.topic))) {
+    const mustBeFirst = !isRecorded && meta?.origin?.length === 3 && levelGate.open(levelSeven) !== undefined
+    if (isRecorded || (mustBeFirst && ownEntries.mayContinueRun(message.topic))) {
       turnChanges.note()
       ownEntries.publish('barrier', new Uint8Array(0))
     }

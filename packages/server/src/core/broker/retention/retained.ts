@@ -29,6 +29,7 @@ import {
   uniformFrom,
   withMeta,
 } from '@jwp/protocol/internal'
+import type { Voids } from '../common/voids.js'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
 import {
@@ -51,7 +52,7 @@ import { levelFive } from '../common/level-five.js'
 
 export interface RetainedNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
-  readonly persistent: { readonly voids: ReadonlySet<LogIndex> }
+  readonly persistent: { readonly voids: Pick<Voids, 'has'> }
   readonly purges: Pick<Purges, 'upTo'>
   readonly clusterLevel: { readonly inLog: number }
   readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
@@ -234,8 +235,8 @@ export class Retained implements TableProjection {
         const topic = topicAt(run, k)!
         if (isMemberTopic(topic)) this.#changeMember(uniformFrom(run, k), first + k)
         else
-          for (k += Number(this.needs.persistent.voids.has(first + k)); k < end; k++)
-            this.#applyOne(run, k, first + k, sharesBuffer)
+          for (; k < end; k++)
+            if (!this.needs.persistent.voids.has(first + k)) this.#applyOne(run, k, first + k, sharesBuffer)
       }
       k = end
     }

@@ -31,6 +31,8 @@ export class Connecting implements Holder {
   #pending = noWait
   #lossTest: (() => boolean | undefined) | undefined
   private readonly member: Member
+  readonly #isNewId: boolean
+  #waitsSinceMs: number | undefined
   #step: 'logging' | 'handover' | 'wills' = 'logging'
 
   constructor(
@@ -41,6 +43,7 @@ export class Connecting implements Holder {
   ) {
     const member = (this.member = client.member!)
     this.key = sessionKeyOf(needs.platform, member, clientId)
+    this.#isNewId = !needs.persistent.sessions.has(this.key)
     this.expiryMs = Math.min(1_000 * packet.sessionExpirySeconds, needs.options.limits.backlogMs)
   }
 
@@ -75,7 +78,7 @@ export class Connecting implements Holder {
       this.#log(this.packet.cleanStart)
       return false
     }
-    if (this.#step === 'wills') return true
+    if (this.#step === 'wills') return this.#followsEarlierWills()
     if (this.#step === 'logging') this.deadlineMs ??= time.nowMs + handoverMs
     this.#step = 'handover'
     if (row.previous !== undefined && time.nowMs < (this.deadlineMs ?? 0)) return false
@@ -96,7 +99,17 @@ export class Connecting implements Holder {
       for (const [, will] of persistent.all(this.key, 'w'))
         if (will.dueAt !== undefined) this.#pending = this.needs.publishing.publishWill(will)
     }
-    return this.#step === 'wills' && this.#pending.n <= sessionOperations.committed
+    return (
+      this.#step === 'wills' && this.#pending.n <= sessionOperations.committed && this.#followsEarlierWills()
+    )
+  }
+
+  /** Whether the wills that this client may have left under another client id have been published. */
+  #followsEarlierWills(): boolean {
+    const { earlierWills, time } = this.needs
+    if (this.will === undefined || !this.#isNewId) return true
+    this.deadlineMs = earlierWills.waitsUntilMs(this.key, this.will, (this.#waitsSinceMs ??= time.nowMs))
+    return this.deadlineMs === undefined
   }
 
   #log(isClean: boolean): Rejection | undefined {

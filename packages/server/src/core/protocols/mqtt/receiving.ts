@@ -156,12 +156,12 @@ export class Receiving {
   }
 
   /**
-   * The message's metadata. A healing partition can order a message after those of the client's next connection. Where
-   * that could cause a duplicate or an outdated retained value, the metadata names this connection, so that servers can
-   * detect it.
+   * The message's metadata. A healing partition, or a restart that recovers this server's queue, can order a message
+   * after those of the client's next connection. Where that could cause a duplicate or an outdated retained value, the
+   * metadata names this connection, so that servers can detect it.
    */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
-    const { isolation, levelGate, persistent, time } = this.needs
+    const { levelGate, persistent, time } = this.needs
     const { key: session, stamp, isPersistent } = this.holder
     const { id, qos, retain } = packet
     if (qos === 2 && this.#isLogged(id)) {
@@ -172,10 +172,11 @@ export class Receiving {
         levelGate.open(levelFive) === undefined
       return { session, stamp, receipt: [id, hashOf(packet)], ...(isResent && { resent: true }) }
     }
-    const isResendable =
-      qos === 1 && isPersistent && (retain || time.nowMs < this.#resendsUntilMs || isolation.isSuspected)
-    if ((isResendable || retain) && levelGate.open(levelFive) === undefined)
-      return { session, origin: isResendable ? [stamp, id, hashOf(packet)] : [stamp] }
-    return isNamed ? { session } : undefined
+    const isResendable = qos === 1 && isPersistent
+    if (!(isResendable || retain) || levelGate.open(levelFive) !== undefined)
+      return isNamed ? { session } : undefined
+    if (!isResendable) return { session, origin: [stamp] }
+    const mayBeResend = this.#resendsUntilMs > 0 && (packet.dup === true || time.nowMs < this.#resendsUntilMs)
+    return { session, origin: [stamp, id, hashOf(packet)], ...(mayBeResend && { resent: true }) }
   }
 }

@@ -1,6 +1,7 @@
 /** Messages with their log indexes, and their encoding: a count, each message's index, and a block of log entries. */
 import { countOf, packLog, unpackLog, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
-import { pooledBytes, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
+import { pooledBytes, uniformFrom } from '@jwp/protocol/internal'
+import type { Voids } from '../../common/voids.js'
 import type { Chunk } from './store.js'
 
 /** A batch of consecutive messages, with the log index of the first. */
@@ -44,20 +45,20 @@ export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: numbe
 
 /**
  * Splits batches of messages so that each has one publisher, topic and retain flag.
- * @param voids the log indexes of messages to omit
+ * @param voids the messages to omit
  * @param takes filters each part [`from`, `to`) before an object is allocated for it
  */
 export function uniformSlices(
   slices: readonly Slice[],
-  voids: ReadonlySet<LogIndex>,
+  voids: Voids,
   takes: (slice: Slice, from: number, to: number) => boolean = () => true,
 ): Slice[] {
   const parts: Slice[] = []
   for (const slice of slices) {
     const { run, index } = slice
     for (let from = 0; from < run.count;) {
-      const to = uniformEnd(run, from)
-      if (voids.size > 0 && voids.has(index + from)) from++
+      const to = voids.seriesEnd(run, index, from)
+      if (voids.has(index + from)) from++
       if (from < to && takes(slice, from, to))
         parts.push({ run: uniformFrom(run, from, to), index: index + from })
       from = to

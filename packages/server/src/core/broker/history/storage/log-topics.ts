@@ -1,6 +1,7 @@
 /** An index of the applied log by topic, so that a reader skips other topics without reading the log. */
 import type { EntryKind, LogEntry, LogIndex, LogRun, Timestamp } from '@jwp/protocol'
-import { timestampAt, topicAt, uniformEnd } from '@jwp/protocol/internal'
+import { timestampAt, topicAt } from '@jwp/protocol/internal'
+import { Voids } from '../../common/voids.js'
 import { type LogProjection, entryOverheadBytes, type LogView } from '../../../replication/services.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import type { TopicMatch } from '../../sessions/topic-readers.js'
@@ -99,7 +100,7 @@ export class LogTopics implements LogProjection {
 
   constructor(
     private readonly log: Pick<LogView, 'runFrom' | 'runUpTo'>,
-    private readonly voids: ReadonlySet<LogIndex> = new Set(),
+    private readonly voids = new Voids(),
   ) {}
 
   get all(): Iterable<LoggedTopic> {
@@ -208,8 +209,8 @@ export class LogTopics implements LogProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count;) {
-      const end = uniformEnd(run, k)
-      if (this.voids.size > 0 && this.voids.has(first + k)) k++
+      const end = this.voids.seriesEnd(run, first, k)
+      if (this.voids.has(first + k)) k++
       if (k < end) this.#add(run, k, end, first + k)
       k = end
     }
