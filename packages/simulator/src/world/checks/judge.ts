@@ -44,6 +44,7 @@ import { Missed } from './missed.js'
 import { MqttAcknowledgements } from './mqtt-acknowledgements.js'
 import { MqttDelivery } from './mqtt-delivery.js'
 import { MqttMerges } from './mqtt-merges.js'
+import { MqttNewestValue } from './mqtt-newest-value.js'
 import { MqttWills } from './mqtt-wills.js'
 import { OperatorQueries } from './operator-queries.js'
 import type { OrderPromise } from './order-precondition.js'
@@ -307,6 +308,7 @@ export class Judge {
     this.#history.judge(log)
     this.#mqtt.judge()
     new MqttAcknowledgements(this.#run).judge()
+    new MqttNewestValue(this.#run).judge()
     this.#merges.judge(log)
     this.#wills.judge(log)
     this.#quotas.judge(log, hasOneHistory)

@@ -1,8 +1,8 @@
 /**
  * Checks that MQTT sessions survive the loss of their server. Unless faults have forked the log, a subscriber gets
  * every acknowledged message published after its SUBACK, in its sender's order, and only once at QoS 2. This also
- * detects losses and duplicates between publisher and server. QoS 1 loses nothing even across a partition, as long as
- * no server dies and both sides know the session.
+ * detects losses and duplicates between publisher and server. QoS 1 loses nothing even across a fork, unless the server
+ * that acknowledged the message dies with its side, or only one side knows the session.
  *
  * A session's quota may overflow only from QoS 1 and 2 messages queued for that session. The client then gets Session
  * Present = 0, and every server reports the loss to the operator.
@@ -31,7 +31,7 @@ export class MqttDelivery extends MqttExcuses {
   judge(): void {
     const { mqttClients } = this.world
     for (const client of mqttClients) {
-      this.#judgeSession(client)
+      if (client.plan.changesId !== true) this.#judgeSession(client)
       // `MqttAcknowledgements` checks shared subscriptions.
       if (!client.isWorker) for (const sender of mqttClients) this.#judgeMessages(client, sender)
     }
@@ -111,7 +111,7 @@ export class MqttDelivery extends MqttExcuses {
               ? lostSubscription.excuse
               : undefined) ??
               this.#whyUnsubscribed(client, message, passed.get(message)!) ??
-              (this.#survivesFork(message) ? undefined : byFork(message)),
+              (message.qos === 1 && qos === 1 ? this.#whyLostWithServer(sender, message) : byFork(message)),
           ),
         ).length
       this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += required
@@ -123,10 +123,13 @@ export class MqttDelivery extends MqttExcuses {
     )
   }
 
-  #survivesFork({ qos }: Published): boolean {
-    return (
-      qos === 1 && !this.run.precondition.isFoundedApart && this.world.servers.every(({ isAlive }) => isAlive)
-    )
+  /**
+   * Why no server may have this acknowledged message any more: the server that acknowledged it had a diverged log, and
+   * has ended since. What happened to other servers, or to the subscriber's, is no excuse.
+   */
+  #whyLostWithServer(sender: MqttClient, message: Published): string | undefined {
+    const { server } = sender.connections[message.acknowledgedOn!]!
+    return server.isAlive ? undefined : this.forkThatAcknowledged(sender, message)?.excuse
   }
 
   /** A sender whose session has ended resends into a new one, which does not know its packet ids. */

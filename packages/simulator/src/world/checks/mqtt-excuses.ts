@@ -38,6 +38,19 @@ export abstract class MqttExcuses extends Checker {
     )
   }
 
+  /** A divergence of the log on whose abandoned side a server may have acknowledged this message. */
+  protected forkThatAcknowledged(sender: MqttClient, message: Published): Fork | undefined {
+    const { atMs, acknowledgedOn, completedAtMs = Infinity } = message
+    const server = sender.connections[acknowledgedOn ?? -1]?.server
+    return this.run.forks.all.find(
+      (fork) =>
+        server !== undefined &&
+        fork.servers.has(server) &&
+        fork.toMs >= this.elapsedAt(atMs) &&
+        fork.fromMs - recordedWithinMs <= this.elapsedAt(completedAtMs),
+    )
+  }
+
   /**
    * Why the client may have lost its session, if there is a valid reason: its quota overflowed, or the log diverged. A
    * session that begins while the log has diverged exists on only one side.

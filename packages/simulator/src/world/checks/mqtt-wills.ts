@@ -25,6 +25,9 @@ const loggedWithinMs = 1_000
 /** A server learns of a closed socket within this time. */
 const closedWithinMs = 250
 
+const hasDistinctWills = ({ plan }: Pick<MqttClient, 'plan'>): boolean =>
+  plan.willDelaySeconds !== undefined && plan.willText === undefined
+
 export class MqttWills extends Checker implements Observer {
   /** How many wills were checked for being delivered (`due`), and for not being delivered (`forbidden`). */
   readonly judged = { due: 0, forbidden: 0 }
@@ -62,7 +65,7 @@ export class MqttWills extends Checker implements Observer {
       outlastsGrace &&
       (lone ?? server.host) === server.host &&
       (!server.isAlive || (this.#cutOffMs.get(server) ?? 0) >= sinceMs)
-    for (const owner of mqttClients.filter((client) => client.plan.willDelaySeconds !== undefined))
+    for (const owner of mqttClients.filter(hasDistinctWills))
       for (const reader of mqttClients) {
         this.#judgeDue(owner, reader)
         for (const connection of owner.connections) {
@@ -96,7 +99,7 @@ export class MqttWills extends Checker implements Observer {
   /** Checks that an abandoned CONNECT is not logged. Its unique will text identifies it in the log. */
   #judgeAbandoned({ plan, connections }: MqttClient, { entries }: ShadowLog): void {
     const guarantee = 'a CONNECT that was abandoned during a pause has no effect'
-    if (plan.willDelaySeconds === undefined) return
+    if (!hasDistinctWills({ plan })) return
     for (const { server, will, atMs, gaveUpMs = Infinity } of connections) {
       const wasPaused = this.#pauses.some(
         (pause) => pause.server === server && pause.fromMs <= atMs && gaveUpMs + closedWithinMs < pause.toMs,

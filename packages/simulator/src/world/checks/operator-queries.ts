@@ -41,10 +41,10 @@ export class OperatorQueries extends Checker implements Observer {
     if (this.world.plan.isWatched !== true) return
     const guarantee = 'the list of clients is true'
     const listed = this.world.alive().flatMap(({ core }) => clientsOf(core))
-    for (const { plan, isAlive, server } of this.world.mqttClients) {
+    for (const { plan, isAlive, server, clientId: id } of this.world.mqttClients) {
       if (!isAlive || server === undefined) continue
       this.run.coverage.of(guarantee, 'clients').check()
-      const own = listed.filter(({ clientId }) => clientId === plan.name)
+      const own = listed.filter(({ clientId }) => clientId === id)
       if (!own.some((each) => server.id.startsWith(`${each.server}#`)))
         this.accuse(guarantee, `${plan.name} is not listed at ${server.id}`)
       else if (plan.withholds !== true && own.some(({ lag }) => lag > 0))

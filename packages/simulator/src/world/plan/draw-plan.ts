@@ -38,6 +38,7 @@ import { drawOutages } from './draw-outages.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withLateAcknowledgements, withMqtt, withSmallBacklogs } from './with-mqtt.js'
+import { withServerOutage } from './with-mqtt-outages.js'
 import { withQuotas } from './with-quotas.js'
 import { withOccupants } from './with-occupants.js'
 import { withStrict } from './with-strict.js'
@@ -200,7 +201,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   if (isAboutMqtt)
     return families.includes('quotas')
       ? withQuotas(withMqtt(plan))
-      : withLateAcknowledgements(withSmallBacklogs(withMqtt(plan)))
+      : withLateAcknowledgements(withServerOutage(withSmallBacklogs(withMqtt(plan))))
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

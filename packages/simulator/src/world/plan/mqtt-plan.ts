@@ -37,6 +37,12 @@ export interface MqttClientPlan {
   /** The interval at which the client alternately unsubscribes and resubscribes. Default: never. */
   readonly togglesEveryMs?: number
   readonly receiveMaximum?: number
-  /** The delay of the client's will, which goes to `wills/NAME`. If absent, it has no will. */
+  /** The delay of the client's will, which goes to `willTopic`. If absent, it has no will. */
   readonly willDelaySeconds?: number
+  /** Default: `wills/NAME`. */
+  readonly willTopic?: string
+  /** The payload of every connection's will. Default: each has its own. */
+  readonly willText?: string
+  /** Each connection has a new client id and a clean session. Default false. */
+  readonly changesId?: boolean
 }

@@ -86,7 +86,8 @@ export function withSmallBacklogs(plan: WorldPlan): WorldPlan {
 export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   const random = new Random(Math.imul(plan.seed, 0x85ebca6b) ^ 0xac4)
   const kind = random.pick(['none', 'withholder', 'workers'] as const)
-  if (kind === 'none' || plan.limits?.backlogBytes !== undefined) return plan
+  const hasOwnFaults = plan.limits?.backlogBytes !== undefined || plan.timing?.awaitServersMs !== undefined
+  if (kind === 'none' || hasOwnFaults) return plan
   const draw = (name: string, subscriptions: MqttClientPlan['subscriptions']): MqttClientPlan => {
     const { servers, version, deliversOn } = random.pick(plan.mqttClients!)
     return { name, servers, version, deliversOn, subscriptions, startAtMs: 1_000 }

@@ -101,6 +101,12 @@ export class MqttClient {
     return this.#connection?.isAccepted === true ? this.#connection.server : undefined
   }
 
+  /** The client id of the latest connection. */
+  get clientId(): string {
+    const { name, changesId = false } = this.plan
+    return changesId ? `${name}-${this.connections.length}` : name
+  }
+
   /** Whether the client has a shared subscription. */
   get isWorker(): boolean {
     return this.plan.subscriptions.some(({ filter }) => filter.startsWith('$share/'))
@@ -169,22 +175,23 @@ export class MqttClient {
   #connect(server: ServerProcess | undefined): void {
     if (server === undefined) return
     const { name, version, receiveMaximum, willDelaySeconds: delaySeconds } = this.plan
-    const will = `will of ${name}#${this.connections.length + 1}`
+    const { changesId = false, willTopic = `wills/${name}`, willText } = this.plan
+    const will = willText ?? `will of ${name}#${this.connections.length + 1}`
     this.#connection = { server, will, atMs: this.parts.queue.nowMs, isAccepted: false, openPings: 0 }
     this.connections.push(this.#connection)
     const payload = this.parts.platform.encodeUtf8(will)
     this.#send({
       type: 'connect',
       version,
-      clientId: name,
-      cleanStart: false,
-      sessionExpirySeconds: 3_600,
+      clientId: this.clientId,
+      cleanStart: changesId,
+      sessionExpirySeconds: changesId ? 0 : 3_600,
       keepAliveSeconds: keepAliveMs / 1_000,
       receiveMaximum,
       will:
         delaySeconds === undefined
           ? undefined
-          : { topic: `wills/${name}`, payload, qos: 2, retain: false, delaySeconds },
+          : { topic: willTopic, payload, qos: 2, retain: false, delaySeconds },
     })
   }
 
@@ -220,7 +227,7 @@ export class MqttClient {
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
-        if (!this.outbound.acknowledged(packet, queue.nowMs))
+        if (!this.outbound.acknowledged(packet, queue.nowMs, this.connections.length - 1))
           this.complaints.push(`unexpected ${packet.type} ${packet.id}`)
         return
       case 'disconnect':
@@ -237,7 +244,7 @@ export class MqttClient {
 
   #accepted(isPresent: boolean): void {
     if (!isPresent) {
-      if (this.connections.some(({ isAccepted }) => isAccepted))
+      if (this.plan.changesId !== true && this.connections.some(({ isAccepted }) => isAccepted))
         this.lostSessions.push({
           atMs: this.parts.queue.nowMs,
           unreleased: [...this.inbound.open.values()].map(({ text }) => text),

@@ -10,6 +10,8 @@ export interface Published {
   readonly connection: number
   /** PUBACK or PUBREC has come. */
   isAcknowledged: boolean
+  /** The number of the connection on which the acknowledgement came. */
+  acknowledgedOn?: number
   /** When the message's packet id became free. */
   completedAtMs?: number
 }
@@ -39,11 +41,12 @@ export class Outbound {
   }
 
   /** Handles PUBACK, PUBREC or PUBCOMP. @returns false if that packet was not expected for its packet id */
-  acknowledged({ type, id }: mqtt.Acknowledgement, nowMs: number): boolean {
+  acknowledged({ type, id }: mqtt.Acknowledgement, nowMs: number, connection: number): boolean {
     const message = this.inFlight.get(id)
     if (message === undefined) return false
     if (type !== (message.qos === 1 ? 'puback' : message.isAcknowledged ? 'pubcomp' : 'pubrec')) return false
     message.isAcknowledged = true
+    message.acknowledgedOn ??= connection
     if (type === 'pubrec') this.#transmit(id, message)
     else {
       this.inFlight.delete(id)

@@ -1,0 +1,211 @@
+/** What one server's outage does to the MQTT clients of the other servers. */
+import { nodePlatform } from '@jwp/simulator'
+import { runPlan, type World, type WorldPlan } from '@jwp/simulator/world'
+import test from 'ava'
+
+type Client = NonNullable<WorldPlan['mqttClients']>[number]
+type Fault = WorldPlan['faults'][number]
+
+const healthy = ['s0', 's1']
+const client = (name: string, servers: string[], more: Partial<Client>): Client => ({
+  ...{ name, servers, startAtMs: 900, version: 5, subscriptions: [], deliversOn: 'publish' },
+  ...more,
+})
+const reader = (name: string, filter: string, more: Partial<Client> = {}): Client =>
+  client(name, healthy, { subscriptions: [{ filter, qos: 1 }], ...more })
+const writer = (
+  name: string,
+  servers: string[],
+  topic: string,
+  everyMs: number,
+  more: Partial<Client> = {},
+) => client(name, servers, { startAtMs: 1_400, publishes: { topic, everyMs, qos: [1] }, ...more })
+const cut = (forMs: number, atMs = 2_000, against = healthy): Fault => ({
+  ...{ kind: 'partition', atMs, forMs, side: ['s2'], against, direction: 'both' },
+})
+const crash = (atMs: number, name = 's2'): Fault => ({ kind: 'crash', atMs, target: { part: 'named', name } })
+const restart = (atMs: number): Fault => ({ kind: 'restart', atMs, order: 0 })
+const away = (name: string, atMs: number, awayMs: number): Fault => ({
+  ...{ kind: 'mqtt', atMs, client: name, parts: 'disconnect', awayMs },
+})
+
+function run(mqttClients: Client[], faults: Fault[], more: Partial<WorldPlan> = {}) {
+  const servers = ['s0', 's1', 's2'].map((name, k) => ({
+    ...{ name, remote: k === 0 ? undefined : 's0', startAtMs: 100 * k, skewMs: 0, disk: true },
+  }))
+  const plan: WorldPlan = {
+    ...{ seed: 1, servers, clients: [], mqttClients, faults: faults.toSorted((a, b) => a.atMs - b.atMs) },
+    ...{ network: { latencyMs: [5, 15], jitter: 0.2 }, maxChildren: 8, codec: true },
+    ...{ harmMs: 12_000, healWithinMs: 30_000, ...more },
+    timing: { willGraceMs: 1_000, lostForMs: 3_600_000, awaitServersMs: 3_600_000, ...more.timing },
+    limits: { backlogMs: 3_600_000, ...more.limits },
+  }
+  let world: World | undefined
+  const { violations } = runPlan(plan, nodePlatform, (watched) => ((world = watched), {}))
+  const named = (name: string) => world!.mqttClients.find(({ plan }) => plan.name === name)!
+  const got = (name: string) => named(name).inbound.delivered.map(({ text }) => text)
+  const sent = (name: string) => named(name).outbound.all.map(({ text }) => text)
+  return { violations, world: world!, named, got, sent }
+}
+
+const distinct = (texts: string[]) => [...new Set(texts)].sort()
+const shortAge = { limits: { retentionMs: 1_500 } }
+
+for (const [longer, farEveryMs] of [
+  ['healthy', 400],
+  ['isolated', 20],
+] as const)
+  test(`a cut beyond the retention age loses nothing on either side, if the ${longer} side has the longer log`, (t) => {
+    const { violations, world, got, sent } = run(
+      [
+        reader('online', 'data/#'),
+        reader('offline', 'data/#'),
+        reader('isolated', 'data/#', { servers: ['s2'] }),
+        writer('near', healthy, 'data/near', 100),
+        writer('far', ['s2'], 'data/far', farEveryMs),
+      ],
+      [cut(8_000), away('offline', 1_900, 9_900)],
+      shortAge,
+    )
+    t.deepEqual(violations, [])
+    for (const name of ['online', 'offline', 'isolated'])
+      t.deepEqual(distinct(got(name)), distinct([...sent('near'), ...sent('far')]), name)
+    t.deepEqual(
+      world.mqttClients.flatMap(({ lostSessions }) => lostSessions),
+      [],
+    )
+  })
+
+test('the log keeps its age limit while a server refuses connections, and again after a cut has healed', (t) => {
+  for (const [faults, atMs, isKept] of [
+    [[crash(2_000)], 9_000, false],
+    [[cut(8_000)], 9_000, true],
+    [[cut(4_000)], 11_900, false],
+  ] as const) {
+    const { world } = run([writer('near', healthy, 'data/near', 100)], [...faults], {
+      ...{ ...shortAge, harmMs: atMs, healWithinMs: 0 },
+    })
+    for (const { core, id } of world.alive().filter(({ host }) => host !== 's2')) {
+      const { first, last } = core.status().log
+      t.is(last - first > 50, isKept, `${id} has ${first} to ${last}`)
+    }
+  }
+})
+
+test('an isolated server that restarts during the cut still keeps its log for the others', (t) => {
+  const { violations, got, sent } = run(
+    [
+      reader('online', 'data/#'),
+      writer('near', healthy, 'other', 25),
+      writer('far', ['s2'], 'data/far', 300),
+    ],
+    [cut(14_000), crash(6_000), restart(6_100)],
+    { ...shortAge, harmMs: 17_000 },
+  )
+  t.deepEqual(violations, [])
+  t.deepEqual(distinct(got('online')), distinct(sent('far')))
+})
+
+for (const [longer, nearEveryMs, farEveryMs, retentionBytes] of [
+  ['healthy', 20, 60, 20_000],
+  ['isolated', 800, 20, 60_000],
+] as const)
+  test(`a log that overflows during a cut ends only the sessions that match what was lost, if the ${longer} side has the longer log`, (t) => {
+    const { named, got, sent } = run(
+      [
+        reader('online', 'data/#'),
+        reader('offline', 'data/#'),
+        reader('worker', '$share/g/data/#'),
+        reader('matching', 'far/#'),
+        writer('near', healthy, 'data/near', nearEveryMs),
+        writer('far', ['s2'], 'far/away', farEveryMs),
+      ],
+      // The offline session returns after the log has dropped the `skip` entry.
+      [cut(8_000), away('offline', 9_000, 6_500)],
+      { limits: { retentionBytes }, harmMs: 16_000 },
+    )
+    for (const name of ['online', 'offline', 'worker']) {
+      t.deepEqual(named(name).lostSessions, [], name)
+      t.deepEqual(distinct(got(name)), distinct(sent('near')), name)
+    }
+    // The matching session either gets everything, from the other side's history, or is told of its loss.
+    const isComplete = distinct(got('matching')).length === sent('far').length
+    t.is(named('matching').lostSessions.length, isComplete ? 0 : 1)
+    t.is(isComplete, longer === 'isolated')
+  })
+
+for (const level of [undefined, 6])
+  test(`a restart from the disk does not replay messages that were resent elsewhere, at feature level ${level ?? 7}`, (t) => {
+    const servers = ['s0', 's1', 's2'].map((name, k) => ({
+      ...{ name, remote: k === 0 ? undefined : 's0', startAtMs: 100 * k, skewMs: 0, disk: true },
+      ...(level !== undefined && { speaks: level }),
+    }))
+    const { violations, got, sent } = run(
+      [reader('lamp', 'data/#'), writer('counter', ['s2', 's0'], 'data/n', 20)],
+      [cut(1_000), crash(2_299), restart(3_990)],
+      { servers, harmMs: 4_000 },
+    )
+    t.deepEqual(violations, [])
+    t.deepEqual(distinct(got('lamp')), distinct(sent('counter')))
+    t.is(got('lamp').at(-1), sent('counter').at(-1))
+  })
+
+const device = (name: string, first: string, more: Partial<Client> = {}): Client =>
+  writer(name, [first, 's0'], `wills/${name}`, 100, { changesId: true, willDelaySeconds: 0, ...more })
+const longGrace = { timing: { willGraceMs: 10_000 }, harmMs: 15_000 }
+
+/** How many wills with this text came before the first message of the device's second connection, and how many after. */
+function willsAround({ got, named }: ReturnType<typeof run>, name: string, will: string): [number, number] {
+  const back = named(name).outbound.all.find(({ connection }) => connection > 0)!
+  const count = (texts: string[]) => texts.filter((text) => text === will).length
+  const at = got('watcher').indexOf(back.text)
+  return [count(got('watcher').slice(0, at)), count(got('watcher').slice(at))]
+}
+
+for (const [what, fault] of [
+  ['crashes', crash(3_000)],
+  ['goes silent', cut(40_000, 3_000, [...healthy, 'lamp'])],
+] as const)
+  test(`the will of a device with a new client id precedes its next connection when its server ${what}`, (t) => {
+    const result = run(
+      [reader('watcher', 'wills/#'), device('lamp', 's2', { willText: 'offline' })],
+      [fault],
+      { ...longGrace, harmMs: 36_000 },
+    )
+    t.deepEqual(willsAround(result, 'lamp', 'offline'), [1, 0])
+  })
+
+test('after a crash, a shared will topic gets the will of each lost connection once, and of no live one', (t) => {
+  const fleet = { willTopic: 'wills/fleet' }
+  const result = run(
+    [
+      reader('watcher', 'wills/#'),
+      ...[device('back', 's2', fleet), device('dead', 's2', fleet), device('live', 's1', fleet)],
+    ],
+    [crash(3_000), { kind: 'mqtt', atMs: 3_000, client: 'dead', parts: 'close' }],
+    longGrace,
+  )
+  t.deepEqual(result.violations, [])
+  t.deepEqual(willsAround(result, 'back', 'will of back#1'), [1, 0])
+  const wills = result.got('watcher').filter((text) => text.startsWith('will of'))
+  t.deepEqual(wills.toSorted(), ['will of back#1', 'will of dead#1'])
+})
+
+for (const willText of [undefined, 'offline'])
+  test(`a new device does not set off the ${willText ? 'equal' : 'different'} wills that a partitioned fleet has on its topic`, (t) => {
+    const fleet = { willTopic: 'wills/fleet', ...(willText && { willText }) }
+    const { got, named } = run(
+      [
+        reader('watcher', 'wills/#'),
+        ...[device('a', 's2', fleet), device('b', 's2', fleet)],
+        device('new', 's0', { ...fleet, startAtMs: 5_000 }),
+      ],
+      [cut(9_000)],
+      longGrace,
+    )
+    t.deepEqual(
+      got('watcher').filter((text) => !text.includes(':')),
+      [],
+    )
+    t.is(named('new').connections.length, 1, 'its first CONNECT is accepted')
+  })
