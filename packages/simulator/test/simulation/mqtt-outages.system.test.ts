@@ -134,14 +134,18 @@ for (const [longer, nearEveryMs, farEveryMs, retentionBytes] of [
     t.is(isComplete, longer === 'isolated')
   })
 
-for (const level of [undefined, 6])
-  test(`a restart from the disk does not replay messages that were resent elsewhere, at feature level ${level ?? 7}`, (t) => {
+for (const [level, isClean] of [
+  [undefined, false],
+  [undefined, true],
+  [6, false],
+] as const)
+  test(`a restart from the disk does not replay messages that a ${isClean ? 'clean' : 'persistent'} session has resent elsewhere, at feature level ${level ?? 7}`, (t) => {
     const servers = ['s0', 's1', 's2'].map((name, k) => ({
       ...{ name, remote: k === 0 ? undefined : 's0', startAtMs: 100 * k, skewMs: 0, disk: true },
       ...(level !== undefined && { speaks: level }),
     }))
     const { violations, got, sent } = run(
-      [reader('lamp', 'data/#'), writer('counter', ['s2', 's0'], 'data/n', 20)],
+      [reader('lamp', 'data/#'), writer('counter', ['s2', 's0'], 'data/n', 20, { isClean })],
       [cut(1_000), crash(2_299), restart(3_990)],
       { servers, harmMs: 4_000 },
     )
@@ -151,7 +155,12 @@ for (const level of [undefined, 6])
   })
 
 const device = (name: string, first: string, more: Partial<Client> = {}): Client =>
-  writer(name, [first, 's0'], `wills/${name}`, 100, { changesId: true, willDelaySeconds: 0, ...more })
+  writer(name, [first, 's0'], `wills/${name}`, 100, {
+    isClean: true,
+    changesId: true,
+    willDelaySeconds: 0,
+    ...more,
+  })
 const longGrace = { timing: { willGraceMs: 10_000 }, harmMs: 15_000 }
 
 /** How many wills with this text came before the first message of the device's second connection, and how many after. */

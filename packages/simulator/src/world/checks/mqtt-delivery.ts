@@ -31,7 +31,7 @@ export class MqttDelivery extends MqttExcuses {
   judge(): void {
     const { mqttClients } = this.world
     for (const client of mqttClients) {
-      if (client.plan.changesId !== true) this.#judgeSession(client)
+      if (client.plan.isClean !== true) this.#judgeSession(client)
       // `MqttAcknowledgements` checks shared subscriptions.
       if (!client.isWorker) for (const sender of mqttClients) this.#judgeMessages(client, sender)
     }

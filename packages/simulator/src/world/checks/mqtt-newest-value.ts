@@ -1,5 +1,5 @@
 /**
- * Checks, from what the clients saw, that an old message never follows a newer one from the same persistent publisher.
+ * Checks, from what the clients saw, that an old message never follows a newer one from the same client id.
  * A subscriber that keeps the last value then ends with the newest.
  *
  * QoS 1 may repeat messages, so "old" means that the publisher had its acknowledgement before it sent the newer one.

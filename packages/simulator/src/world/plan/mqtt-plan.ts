@@ -43,6 +43,8 @@ export interface MqttClientPlan {
   readonly willTopic?: string
   /** The payload of every connection's will. Default: each has its own. */
   readonly willText?: string
-  /** Each connection has a new client id and a clean session. Default false. */
+  /** Each connection has a clean session, into which the client resends its messages. Default false. */
+  readonly isClean?: boolean
+  /** Each connection has a new client id. Only with `isClean`. Default false. */
   readonly changesId?: boolean
 }

@@ -79,7 +79,10 @@ function withRecoveredQueue(plan: WorldPlan, server: string, random: Random): Wo
   return {
     ...plan,
     servers: plan.servers.map((each) => ({ ...each, disk: true })),
-    mqttClients: [...plan.mqttClients!, device('counter', [server, ...others], { publishes })],
+    mqttClients: [
+      ...plan.mqttClients!,
+      device('counter', [server, ...others], { publishes, isClean: random.chance(0.5) }),
+    ],
     faults: [
       { kind: 'partition', atMs: faultAtMs, forMs, side: [server], against: others, direction: 'both' },
       { kind: 'crash', atMs: faultAtMs + random.pick([100, 300]), target: { part: 'named', name: server } },
@@ -95,7 +98,7 @@ function withChangingIds(plan: WorldPlan, server: string, random: Random): World
   const devices = [server, server, others[0]!].map((first, k) =>
     device(`d${k}`, [first, ...othersThan(plan, first)], {
       publishes: { topic: `data/d${k}`, everyMs: 200, qos: [1] },
-      ...{ changesId: true, willDelaySeconds: 0, ...shared },
+      ...{ isClean: true, changesId: true, willDelaySeconds: 0, ...shared },
     }),
   )
   return {

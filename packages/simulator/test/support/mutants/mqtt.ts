@@ -147,8 +147,8 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: a restarted server replays QoS 1 messages that their publisher has resent elsewhere',
     file: receiving,
-    from: 'qos === 1 && isPersistent',
-    to: 'qos === 1 && isPersistent && (retain || time.nowMs < this.#resendsUntilMs)',
+    from: 'const isResendable = ',
+    to: 'const isResendable = (retain || time.nowMs < this.#resendsUntilMs) && ',
     breaks: 'an old MQTT message never follows a newer one',
     in: 'mqtt',
   },

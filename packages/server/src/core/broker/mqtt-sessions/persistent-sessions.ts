@@ -126,10 +126,14 @@ export class PersistentSessions extends SessionRows {
    * level 7, a QoS 1 message need not, so all messages are checked while any session may have resent some.
    */
   applyActivities(run: LogRun, first: LogIndex): void {
-    const checksAll = this.expectsResends && this.needs.clusterLevel.inLog >= levelSeven
+    const checksAll = this.expectsResends && this.#isLevelSeven
     for (let k = 0; k < run.count; k = checksAll ? k + 1 : uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
         this.voids.add(first + k)
+  }
+
+  get #isLevelSeven(): boolean {
+    return this.needs.clusterLevel.inLog >= levelSeven
   }
 
   #mayBeVoid(bytes: Uint8Array, start: number): boolean {
@@ -265,10 +269,12 @@ export class PersistentSessions extends SessionRows {
       const isDue = resumed === undefined || row.delayMs === 0 || (row.dueAt ?? Infinity) <= entry.timestamp
       this.set(index, key, ['w', its], isDue ? { ...row, dueAt: entry.timestamp } : undefined)
     }
-    if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'f', 'i', 'r')
+    if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'f', 'i')
     else this.#detach(index, key)
-    const mayBeLate = resumed !== undefined && (wasConnected || resumed.previous !== undefined)
-    const resendsUntil = mayBeLate ? entry.timestamp + resendTicks : resumed?.resendsUntil
+    // Clients such as MQTT.js resend their messages into a clean session too.
+    const resender = this.#isLevelSeven ? before : resumed
+    const mayBeLate = resender !== undefined && (wasConnected || resender.previous !== undefined)
+    const resendsUntil = mayBeLate ? entry.timestamp + resendTicks : resender?.resendsUntil
     const keepsResends =
       resendsUntil !== undefined && (areYoung || entry.timestamp < resendsUntil + keepResendsMs * ticksPerMs)
     if (!keepsResends || this.all(key, 'r').length > maxResends) this.deleteAll(index, key, 'r')
@@ -447,8 +453,8 @@ export class PersistentSessions extends SessionRows {
     isMarked: boolean,
   ): boolean {
     const row = this.sessions.get(key)
-    if (row === undefined || stamp < row.createdBy) return true
-    const isLevelSeven = this.needs.clusterLevel.inLog >= levelSeven
+    const isLevelSeven = this.#isLevelSeven
+    if (row === undefined || (stamp < row.createdBy && !isLevelSeven)) return true
     const mayBeResend = isMarked && isLevelSeven
     if (stamp >= row.stamp) {
       const isRecorded = (mayBeResend ? 0 : timestamp) < (row.resendsUntil ?? 0)

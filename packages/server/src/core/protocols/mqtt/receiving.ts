@@ -3,6 +3,7 @@
  * message or release that it acknowledges.
  */
 import { toBase64, unixMsOfTimestamp, whyNoTopic, type MessageMeta } from '@jwp/protocol'
+import { levelSeven } from '@jwp/protocol/internal'
 import { RefusedMessage } from '../../broker/common/invalid-command.js'
 import type { Message } from '../../broker/common/commands.js'
 import { heapCosts, noWait, type Holder, type PendingEntry } from '../../broker/services.js'
@@ -161,7 +162,7 @@ export class Receiving {
    * metadata names this connection, so that servers can detect it.
    */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
-    const { levelGate, persistent, time } = this.needs
+    const { levelGate, options, persistent, time } = this.needs
     const { key: session, stamp, isPersistent } = this.holder
     const { id, qos, retain } = packet
     if (qos === 2 && this.#isLogged(id)) {
@@ -172,7 +173,9 @@ export class Receiving {
         levelGate.open(levelFive) === undefined
       return { session, stamp, receipt: [id, hashOf(packet)], ...(isResent && { resent: true }) }
     }
-    const isResendable = qos === 1 && isPersistent
+    // A clean session promises nothing across connections, so it pays for this only where a queue can be recovered.
+    const isResendable =
+      qos === 1 && (isPersistent || (options.disk !== undefined && levelGate.open(levelSeven) === undefined))
     if (!(isResendable || retain) || levelGate.open(levelFive) !== undefined)
       return isNamed ? { session } : undefined
     if (!isResendable) return { session, origin: [stamp] }

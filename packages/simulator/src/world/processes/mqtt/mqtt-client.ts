@@ -175,7 +175,7 @@ export class MqttClient {
   #connect(server: ServerProcess | undefined): void {
     if (server === undefined) return
     const { name, version, receiveMaximum, willDelaySeconds: delaySeconds } = this.plan
-    const { changesId = false, willTopic = `wills/${name}`, willText } = this.plan
+    const { isClean = false, willTopic = `wills/${name}`, willText } = this.plan
     const will = willText ?? `will of ${name}#${this.connections.length + 1}`
     this.#connection = { server, will, atMs: this.parts.queue.nowMs, isAccepted: false, openPings: 0 }
     this.connections.push(this.#connection)
@@ -184,8 +184,8 @@ export class MqttClient {
       type: 'connect',
       version,
       clientId: this.clientId,
-      cleanStart: changesId,
-      sessionExpirySeconds: changesId ? 0 : 3_600,
+      cleanStart: isClean,
+      sessionExpirySeconds: isClean ? 0 : 3_600,
       keepAliveSeconds: keepAliveMs / 1_000,
       receiveMaximum,
       will:
@@ -244,7 +244,7 @@ export class MqttClient {
 
   #accepted(isPresent: boolean): void {
     if (!isPresent) {
-      if (this.plan.changesId !== true && this.connections.some(({ isAccepted }) => isAccepted))
+      if (this.plan.isClean !== true && this.connections.some(({ isAccepted }) => isAccepted))
         this.lostSessions.push({
           atMs: this.parts.queue.nowMs,
           unreleased: [...this.inbound.open.values()].map(({ text }) => text),
