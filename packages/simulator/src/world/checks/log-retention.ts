@@ -29,6 +29,7 @@ export class LogRetention implements Observer {
   /** When each entry first appeared in any log. */
   readonly #loggedMs = new Map<string, number>()
   readonly #expiredMs = new Map<string, number>()
+  readonly #overflowed = new Set<string>()
   readonly #dropped = new Map<ServerProcess, LogIndex>()
 
   constructor(private readonly run: LogRetentionNeeds) {
@@ -51,6 +52,11 @@ export class LogRetention implements Observer {
   hasExpired(key: string, atMs = Infinity): boolean {
     const expiredMs = this.#expiredMs.get(key)
     return expiredMs !== undefined && expiredMs <= atMs
+  }
+
+  /** Whether this entry was first dropped from a log that exceeded its size limit. */
+  hasOverflowed(key: string): boolean {
+    return this.#overflowed.has(key)
   }
 
   /**
@@ -93,6 +99,7 @@ export class LogRetention implements Observer {
           guarantee,
           `${id} dropped ${key} at ${index} after ${Math.round(ageMs)} ms, from a log of ${bytes} bytes`,
         )
+      if (bytes > limits.retentionBytes) this.#overflowed.add(key)
       this.#expiredMs.set(key, this.run.world().elapsedMs)
     }
   }

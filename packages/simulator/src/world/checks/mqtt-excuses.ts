@@ -6,6 +6,7 @@ import { Checker } from './checker.js'
 import type { Fork } from './forks.js'
 
 export const overflowed = "the session's backlog had exceeded its quota"
+const overflowedApart = 'a log with messages for the session overflowed during a partition'
 
 /** An upper bound for what one simulated message takes in the history. */
 const maxStoredBytes = 700
@@ -58,7 +59,17 @@ export abstract class MqttExcuses extends Checker {
   protected whySessionMayEnd(client: MqttClient, lost: LostSession): string | undefined {
     if (this.#mayOverflow(client, lost)) return overflowed
     const beganMs = client.lostSessions.findLast(({ atMs }) => atMs < lost.atMs)?.atMs
-    return this.forkOf([client], beganMs ?? client.connections[0]!.atMs, lost.atMs)?.excuse
+    const fork = this.forkOf([client], beganMs ?? client.connections[0]!.atMs, lost.atMs)
+    return fork?.excuse ?? (this.#mayMissInMerge(client, lost) ? overflowedApart : undefined)
+  }
+
+  /** Whether the log overflowed on an abandoned side to which a client had published something for this session. */
+  #mayMissInMerge(client: MqttClient, lost: LostSession): boolean {
+    return this.world.mqttClients.some((sender) => {
+      const topic = sender.plan.publishes?.topic
+      const fork = topic !== undefined && grantedQos(client, topic) > 0 && this.forkOf([sender], 0, lost.atMs)
+      return fork ? [...fork.keys.keys()].some((key) => this.run.retention.hasOverflowed(key)) : false
+    })
   }
 
   /** By message: when the subscriber received it or, failing that, a later message from the same sender. */
