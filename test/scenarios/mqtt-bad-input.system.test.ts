@@ -106,8 +106,9 @@ test.serial(
     t.true((await winner!.take('connack')).sessionPresent)
     await (await open()).publish('prize', 'won')
     t.is(await winner!.text(), 'won')
-    // DISCONNECT "taken over", or CONNACK "unavailable".
-    for (const loser of fighters) if (loser !== winner) t.true([0x8e, 0x88].includes((await loser.closed())!))
+    // DISCONNECT "taken over", or a close without CONNACK.
+    for (const loser of fighters)
+      if (loser !== winner) t.true([0x8e, undefined].includes(await loser.closed()))
     await assertUnaffected()
   },
 )
@@ -140,11 +141,7 @@ test.serial(
     for (const answer of await answers) counts[answer] = (counts[answer] ?? 0) + 1
     // The bystander uses one connection slot.
     t.is(counts[0], defaultConnectionsPerAddress - 1)
-    // While many refusals are pending, further connections are closed without a CONNACK.
-    t.deepEqual(
-      Object.keys(counts).filter((answer) => answer !== 'closed'),
-      ['0', '3'],
-    )
+    t.deepEqual(Object.keys(counts), ['0', 'closed'])
     await assertUnaffected()
   },
 )

@@ -241,8 +241,11 @@ test.serial(
     const { username, password } = await addUser(cluster, 'a')
     t.deepEqual([await logIn(b, username), await logIn(b, username, password)], [4, 0])
     const guesses = []
-    for (let k = 0; k < 5; k++) guesses.push(await logIn(b, username, `guess ${k}`))
-    t.deepEqual([guesses[0], guesses.at(-1), guesses.includes(0)], [4, 3, false])
+    for (let k = 0; k < 5; k++) guesses.push(await logIn(b, username, `guess ${k}`).catch(String))
+    t.deepEqual(
+      [guesses[0], guesses.at(-1), guesses.includes(0)],
+      [4, 'Error: closed before connack: []', false],
+    )
     await operate(cluster, 'a', 'users', 'ban', username)
     t.is(await logIn(a, username, password), 5)
   },

@@ -41,7 +41,7 @@ test("while servers are killed, MQTT clients lose nothing at QoS 1, get no dupli
   const open = async (clientId: string, protocolVersion: 4 | 5) => {
     const client = connect({
       ...{ host: '127.0.0.1', port, clientId, protocolVersion, ...account },
-      ...{ clean: false, reconnectPeriod: 100, reconnectOnConnackError: true, resubscribe: false },
+      ...{ clean: false, reconnectPeriod: 100, resubscribe: false },
       properties: { sessionExpiryInterval: 600 },
     })
     client.on('error', () => undefined)

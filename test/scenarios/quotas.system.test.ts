@@ -40,7 +40,7 @@ test.serial(
   async (t) => {
     const { cluster, start, port, jwp, greedy, modest } = await startCluster(t)
     t.is(await greedy.sessions(100, 20_000), '0x97')
-    t.is(await greedy.sessions(10_000), '0x97')
+    t.is(await greedy.sessions(10_000), 'closed')
     t.is(await greedy.messages(1_000, { retain: true, bytes: 40_000 }), '0x97')
     t.regex((await greedy.filters(16, 256, true))!, /memory for devices/)
     t.regex((await greedy.groups(2_000, 'jobs'))!, /its share of the limit on consumer groups/)
@@ -97,12 +97,12 @@ test.serial(
 test.serial('connections, queues and churn stay within the heap, and leave room for others', async (t) => {
   const { cluster, greedy, modest } = await startCluster(t)
   const floods: Record<string, () => Promise<unknown>> = {
-    connections: async () => t.is(await greedy.connections(5_000), '0x88'),
+    connections: async () => t.is(await greedy.connections(5_000), 'closed'),
     filters: async () => t.regex((await greedy.filters(100))!, /memory for connections/),
-    ids: async () => t.is(await greedy.longIds(1_000), '0x88'),
-    aliases: async () => t.regex((await greedy.aliases(300))!, /^0x(97|88)$/),
+    ids: async () => t.is(await greedy.longIds(1_000), 'closed'),
+    aliases: async () => t.regex((await greedy.aliases(300))!, /^(0x97|closed)$/),
     headers: async () => t.truthy(await greedy.streams(1_000)),
-    wills: async () => t.is(await greedy.connections(1_000, 60_000), '0x97'),
+    wills: async () => t.is(await greedy.connections(1_000, 60_000), 'closed'),
     queues: async () =>
       t.is(
         (await greedy.subscribers(300, 'slow')) ?? (await greedy.messages(10_000, { topic: 'slow' })),

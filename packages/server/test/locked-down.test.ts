@@ -26,13 +26,13 @@ async function statusOf({ port }: RunningServer, path: string, authorization?: s
   return answer.status
 }
 
-/** The reason code of CONNACK. */
-async function connack({ port }: RunningServer, options: IClientOptions): Promise<number> {
+/** The reason code of CONNACK, or undefined if the server closes the connection instead. */
+async function connack({ port }: RunningServer, options: IClientOptions): Promise<number | undefined> {
   try {
-    await (await connectAsync({ host: '127.0.0.1', port, reconnectPeriod: 0, ...options })).endAsync()
+    await (await connectAsync('mqtt://127.0.0.1', { port, reconnectPeriod: 0, ...options }, false)).endAsync()
     return 0
   } catch (error) {
-    return (error as { code: number }).code
+    return (error as { code?: number }).code
   }
 }
 
@@ -134,16 +134,16 @@ test('an authentication provider gets the client id, also in a renewal, and its 
 test('devices with an old password do not lock out the new one, with or without client ids', async (t) => {
   const server = await serve(t, { ...locked, maxFailedLogins: 3 })
   await addUser(t, server)
-  const login = (password: string, clientId: string): Promise<number> =>
+  const login = (password: string, clientId: string) =>
     connack(server, { username: 'ann', password, clientId })
   for (const idOf of [(n: number) => `device${n}`, () => '']) {
     for (let round = 0; round < 3; round++)
       await Promise.all([1, 2, 3, 4, 5].map((n) => login('old', idOf(n))))
     t.is(await login('horse', idOf(6)), 0)
   }
-  const guesses: number[] = []
+  const guesses: (number | undefined)[] = []
   for (let n = 0; n < 5; n++) guesses.push(await login(`guess${n}`, `id${n}`))
-  t.deepEqual([guesses[0], guesses[4]], [4, 3], 'a wrong password, and then throttled')
+  t.deepEqual([guesses[0], guesses[4]], [4, undefined], 'a wrong password, and then closed without CONNACK')
 })
 
 test('failed logins are logged and counted, without their passwords', async (t) => {

@@ -1,5 +1,4 @@
 /** The rule that all quotas share, and each quota at a server with small limits. */
-import { once } from 'node:events'
 import test, { type ExecutionContext } from 'ava'
 import fc from 'fast-check'
 import { connect, type IClientOptions } from 'mqtt'
@@ -84,6 +83,8 @@ const small = { quotaMemoryBytes: 4_194_304 }
 const usedOf = (server: RunningServer, name: string) =>
   server.status().quotas!.find((each) => each.name === name)!
 
+const closed = 'closed without CONNACK'
+
 async function device(t: ExecutionContext, server: RunningServer, options: IClientOptions = {}) {
   const mqtt = connect({
     host: '127.0.0.1',
@@ -95,7 +96,10 @@ async function device(t: ExecutionContext, server: RunningServer, options: IClie
   t.teardown(() => void mqtt.end(true))
   const texts: string[] = []
   mqtt.on('message', (_topic, payload) => texts.push(payload.toString()))
-  await once(mqtt as never, 'connect')
+  await new Promise((resolve, reject) => {
+    mqtt.on('connect', resolve).on('error', reject)
+    mqtt.on('close', () => reject(new Error(closed)))
+  })
   return { mqtt, texts }
 }
 
@@ -120,9 +124,10 @@ test('a user at the MQTT session limit can still connect with clean or existing 
     [1, 2, 3, 4, 5, 6].map((k) => device(t, server, persistent(`d${k}`))),
   )
   const refusals = results.flatMap((each) =>
-    each.status === 'rejected' ? [(each.reason as { code: number }).code] : [],
+    each.status === 'rejected' ? [(each.reason as Error).message] : [],
   )
-  t.deepEqual(refusals, [0x97, 0x97, 0x97])
+  t.deepEqual(refusals, [closed, closed, closed])
+  t.is(usedOf(server, 'mqtt-sessions').refusals, 3)
   await device(t, server, { will: { topic: 'gone', payload: Buffer.from('x') } })
   await device(t, server, persistent(`d${results.findIndex(({ status }) => status === 'fulfilled') + 1}`))
   await device(t, server, { ...persistent('d1'), ...ann.mqtt })
@@ -197,10 +202,10 @@ test('--max-connections reserves slots for other users once the limit is large e
 test('a user at its connection quota can still reconnect with an MQTT client id that it is already using', async (t) => {
   const server = await serve(t, { maxConnections: 48 })
   for (let k = 0; k < 45; k++) await device(t, server, persistent(`d${k}`))
-  await t.throwsAsync(device(t, server, persistent('new')), { code: 0x88 })
+  await t.throwsAsync(device(t, server, persistent('new')), { message: closed })
   for (let k = 0; k < 3; k++) await device(t, server, persistent('d7'))
   await eventually('the earlier ones are closed', () => usedOf(server, 'connections').used === 45)
-  await t.throwsAsync(device(t, server, persistent('new')), { code: 0x88 })
+  await t.throwsAsync(device(t, server, persistent('new')), { message: closed })
 })
 
 test('packets that wait for CONNACK are bounded, and their memory is released', (t) => {

@@ -26,7 +26,8 @@ export function refuseSocket(
   dialect: Exclude<Dialect, 'net-ipc'>,
   { command, status, info, code = 'malformed' }: Refusal,
 ): void {
-  if (dialect === 'mqtt') return writeAndEnd(socket, connack(socket, status.startsWith('503')))
+  // A temporary refusal gets no CONNACK, since MQTT.js would never reconnect after one.
+  if (dialect === 'mqtt') return writeAndEnd(socket, status.startsWith('503') ? '' : notAuthorized(socket))
   if (dialect !== 'http') return writeAndEnd(socket, commandLine({ command, info, code }))
   const body = `${info}\n`
   const head = [
@@ -47,12 +48,10 @@ export function refuseTls(socket: Socket): void {
   writeAndEnd(socket, tlsAlert)
 }
 
-/** "Server unavailable" or "not authorized", in the version of the CONNECT that is waiting in the socket. */
-function connack(socket: Socket, isTemporary: boolean): Buffer {
+/** A CONNACK with "not authorized", in the version of the CONNECT that is waiting in the socket. */
+function notAuthorized(socket: Socket): Buffer {
   const isVersion5 = (socket.read() as Buffer | null)?.subarray(0, 12).includes('MQTT\x05') === true
-  return isVersion5
-    ? Buffer.of(0x20, 3, 0, isTemporary ? 0x88 : 0x87, 0)
-    : Buffer.of(0x20, 2, 0, isTemporary ? 3 : 5)
+  return isVersion5 ? Buffer.of(0x20, 3, 0, 0x87, 0) : Buffer.of(0x20, 2, 0, 5)
 }
 
 function writeAndEnd(socket: Socket, data: string | Buffer): void {

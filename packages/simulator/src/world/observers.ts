@@ -14,7 +14,7 @@ import type {
   Timestamp,
 } from '@jwp/protocol'
 import type { LogPlace } from '@jwp/client/core'
-import type { Inspection, mqtt, ServerEvent, TraceWord } from '@jwp/server/core'
+import type { Inspection, mqtt, ServerEffectOf, ServerEvent, TraceWord } from '@jwp/server/core'
 import type { ClientProcess } from './processes/client-process.js'
 import type { AccountHolder } from './processes/account-holder.js'
 import type { JobRun } from './processes/groups/records.js'
@@ -78,7 +78,7 @@ export interface Observer {
   clientPassedOver?(client: ClientProcess, index: LogIndex, missed: number): void
   /** A plain client has got this text. */
   plainDelivered?(client: PlainClient, text: string): void
-  serverSendsMqtt?(server: ServerProcess, packets: readonly mqtt.ServerPacket[]): void
+  serverRefuses?(server: ServerProcess, refusal: ServerEffectOf<'client-refused'>): void
   mqttSends?(client: MqttClient, packet: mqtt.ClientPacket): void
   mqttReceives?(client: MqttClient, packet: mqtt.ServerPacket): void
   /** Describes an action of a consumer group member, for transcripts. */
@@ -148,7 +148,7 @@ export class Observers {
   clientCannotTake = this.#hook('clientCannotTake')
   clientPassedOver = this.#hook('clientPassedOver')
   plainDelivered = this.#hook('plainDelivered')
-  serverSendsMqtt = this.#hook('serverSendsMqtt')
+  serverRefuses = this.#hook('serverRefuses')
   mqttSends = this.#hook('mqttSends')
   mqttReceives = this.#hook('mqttReceives')
   workerReports = this.#hook('workerReports')

@@ -2,7 +2,7 @@
  * Checks that a greedy user stays within the quotas and leaves capacity for others, and that every server counts usage
  * correctly.
  */
-import type { mqtt } from '@jwp/server/core'
+import type { mqtt, ServerEffectOf } from '@jwp/server/core'
 import { greedyUser, isReserveUsed } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Observer } from '../observers.js'
@@ -18,35 +18,33 @@ const overheadBytes = 256
 export class Quotas extends Checker implements Observer {
   /** Refusals of the greedy user. */
   judged = 0
-  /**
-   * Quota refusals of anonymous clients that were justified when sent and have not arrived yet, by server and reason.
-   * They are assessed when sent, because capacity may be freed before they arrive.
-   */
-  readonly #rightful: string[] = []
 
   /**
-   * Records a CONNACK that is justified in refusing a session because of the quota. A user must leave one session free
-   * for others per 15 that it holds, so it may be refused only once it has reached that ratio.
+   * Judges a CONNECT that a quota refuses. A user must leave one session free for others per 15 that it holds, so it
+   * may be refused only once it has reached that ratio.
    */
-  serverSendsMqtt(server: ServerProcess, [packet]: readonly mqtt.ServerPacket[]): void {
-    if (packet?.type !== 'connack' || packet.reason !== quotaExceeded) return
+  serverRefuses(server: ServerProcess, { kind, code, clientId }: ServerEffectOf<'client-refused'>): void {
+    if (kind !== 'login' || code !== 'no-room') return
+    const visitor = this.world.greedyClients.find(({ visit }) => visit.name === clientId)
+    if (visitor?.visit.user === greedyUser) this.judged++
+    else if (visitor !== undefined)
+      this.accuse('the heaviest user leaves a reserve', `${clientId} of ${visitor.visit.user} is refused`)
+    if (!this.world.mqttClients.some(({ plan }) => plan.name === clientId)) return
     const { users, used, limit } = server.core
       .usage('anonymous')
       .find(({ name }) => name === 'mqtt-sessions')!
     const own = users[0]!.used
-    if (own > 0 && own >= 15 * (limit - used - 1)) this.#rightful.push(`${server.id} ${packet.info}`)
+    if (own === 0 || own < 15 * (limit - used - 1))
+      this.accuse('the heaviest user leaves a reserve', `${clientId} is refused a session`)
   }
 
   mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void {
     const reasons =
       packet.type === 'suback' ? packet.reasons : ['reason' in packet ? packet.reason : undefined]
-    if (!reasons.includes(quotaExceeded)) return
-    if (this.world.greedyClients.length === 0 && packet.type !== 'connack') return
+    if (!reasons.includes(quotaExceeded) || this.world.greedyClients.length === 0) return
     const server = client.connections.at(-1)!.server
     if ((packet.type === 'puback' || packet.type === 'pubrec') && isReserveUsed(server, 0)) return
-    const at = packet.type === 'connack' ? this.#rightful.indexOf(`${server.id} ${packet.info}`) : -1
-    if (at >= 0) this.#rightful.splice(at, 1)
-    else this.accuse('the heaviest user leaves a reserve', `${client.plan.name} is refused in ${packet.type}`)
+    this.accuse('the heaviest user leaves a reserve', `${client.plan.name} is refused in ${packet.type}`)
   }
 
   judge(log: ShadowLog, hasOneHistory: boolean): void {

@@ -21,12 +21,12 @@ import {
   type GrowthOptions,
   type Limits,
   type ServerEffect,
+  type ServerEffectOf,
   type ServerEvent,
   type ServerInput,
   type ServerOptions,
   type Timing,
   type TraceWord,
-  type mqtt,
 } from '@jwp/server/core'
 import { ClockLink } from './clock-link.js'
 import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
@@ -82,7 +82,7 @@ export interface ServerWatch {
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void
   serverGetsSnapshot(server: ServerProcess, index: LogIndex): void
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void
-  serverSendsMqtt(server: ServerProcess, packets: readonly mqtt.ServerPacket[]): void
+  serverRefuses(server: ServerProcess, refusal: ServerEffectOf<'client-refused'>): void
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void
   serverAnswersOperator(server: ServerProcess, answer: OperatorAnswer): void
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void
@@ -102,6 +102,8 @@ export class ServerProcess implements Listener {
   state: 'running' | 'paused' | 'ended' = 'running'
   /** The addresses of known servers, kept for a restart like the real server's contacts file. */
   contacts: readonly Address[]
+  /** The client ids that a quota has refused. MQTT clients get no CONNACK for that, so only the log tells. */
+  readonly overQuota = new Set<string | undefined>()
   /** Describes how the process ended. */
   endInfo = ''
   /** The effect with which the core stopped itself. Undefined while it runs, and after a crash. */
@@ -410,7 +412,6 @@ export class ServerProcess implements Listener {
         this.#clients.open.get(effect.client)?.writeLine(jsonForOneLine(effect.command))
         return
       case 'mqtt-send':
-        observers.serverSendsMqtt(this, effect.packets)
         return this.#clients.open.get(effect.client)?.writeLine(lineOf(effect.packets, this.#platform))
       // No simulated client subscribes to statistics.
       case 'mqtt-sample':
@@ -450,7 +451,8 @@ export class ServerProcess implements Listener {
       case 'store-history':
         return this.options.disk?.writeHistory(effect.write)
       case 'client-refused':
-        return
+        if (effect.code === 'no-room') this.overQuota.add(effect.clientId)
+        return observers.serverRefuses(this, effect)
       case 'report':
         return observers.serverReports(this, effect.event)
       case 'stop':

@@ -23,7 +23,7 @@ import {
   type ServerPacket,
 } from './packets.js'
 import { isBridgeState, Receiving } from './receiving.js'
-import { causeOfRejection, classify, reasonFor, type Rejection } from './refusals.js'
+import { causeOfRejection, classify, mayRetryConnect, reasonFor, type Rejection } from './refusals.js'
 import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
@@ -162,8 +162,9 @@ export class Connection {
    */
   checkName(): void {
     const name = this.#unknownName
-    if (name !== undefined && !this.#isOver && this.needs.directory.find(name) !== undefined)
-      this.close({ reason: reasons.notAuthorized, info: 'this user name is registered now: log in again' })
+    if (name === undefined || this.#isOver || this.needs.directory.find(name) === undefined) return
+    const reason = this.session === undefined ? reasons.unavailable : reasons.notAuthorized
+    this.close({ reason, info: 'this user name is registered now: log in again', cause: 'login-ended' })
   }
 
   /** @param bytes the heap that the client's topic aliases take */
@@ -318,7 +319,8 @@ export class Connection {
     if (this.#hasSentRejection) return
     this.#hasSentRejection = true
     this.#report({ reason, info }, code)
-    this.#send({ type: this.session === undefined ? 'connack' : 'disconnect', reason, info })
+    if (this.session !== undefined) this.#send({ type: 'disconnect', reason, info })
+    else if (!mayRetryConnect(reason, code)) this.#send({ type: 'connack', reason, info })
   }
 
   #report({ reason, info }: Rejection, code?: RefusalCode): void {

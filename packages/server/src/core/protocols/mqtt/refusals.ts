@@ -31,6 +31,32 @@ const reasonsByCode: Partial<Record<RefusalCode, number>> = {
 export const reasonFor = (code: RefusalCode | undefined): number =>
   (code && reasonsByCode[code]) ?? reasons.notAuthorized
 
+/** The reasons that say nothing against the CONNECT itself, so that the same one may be accepted later. */
+const temporaryReasons: ReadonlySet<number> = new Set([
+  reasons.unspecified,
+  reasons.unavailable,
+  reasons.shuttingDown,
+  reasons.takenOver,
+  reasons.quotaExceeded,
+  reasons.administrativeAction,
+])
+
+/** These end a login that has already succeeded. Only the client's next login shows whether it is still welcome. */
+const endsOfLogin: ReadonlySet<RefusalCode | undefined> = new Set<RefusalCode>([
+  'login-expired',
+  'password-changed',
+  'name-taken',
+  'session-taken-over',
+  'messages-missed',
+])
+
+/**
+ * Whether a client that has no CONNACK yet should try again. It then gets a closed socket instead of a refusal, because
+ * MQTT.js never reconnects after a refusing CONNACK, whatever its reason code.
+ */
+export const mayRetryConnect = (reason: number, code: RefusalCode | undefined): boolean =>
+  temporaryReasons.has(reason) || endsOfLogin.has(code)
+
 const violations: ReadonlySet<number> = new Set([
   reasons.malformed,
   reasons.protocolError,

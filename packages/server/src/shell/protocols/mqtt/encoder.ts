@@ -17,17 +17,11 @@ const returnCodes = new Map<number, number>([
   [reasons.success, 0],
   [reasons.unsupportedVersion, 1],
   [reasons.badClientId, 2],
-  [reasons.unavailable, 3],
-  [reasons.quotaExceeded, 3],
   [reasons.badCredentials, 4],
   [reasons.notAuthorized, 5],
   [reasons.banned, 5],
-  [reasons.administrativeAction, 5],
 ])
-/** Codes that version 5 allows in only one of CONNACK and DISCONNECT, with their substitutes in the other. */
-const inConnack = new Map<number, number>(
-  [reasons.takenOver, reasons.administrativeAction].map((code) => [code, reasons.unavailable]),
-)
+/** Codes that version 5 allows only in CONNACK, with their substitutes in DISCONNECT. */
 const inDisconnect = new Map<number, number>(
   [reasons.banned, reasons.badCredentials, reasons.unavailable].map((code) => [code, reasons.notAuthorized]),
 )
@@ -197,7 +191,7 @@ function inVersion5(packet: Control, maximumPacketSize: number): Packet {
   }
   return {
     cmd: 'connack',
-    reasonCode: inConnack.get(reason) ?? reason,
+    reasonCode: reason,
     sessionPresent,
     properties: reason === 0 ? { ...limits, ...why } : why,
   }

@@ -34,7 +34,7 @@ const maxOverheadBytes = 460
 export class GreedyClient {
   /** Retained messages that a server has acknowledged. */
   accepted = 0
-  /** CONNECTs, filters and messages that a quota has refused. */
+  /** Filters and messages that a quota has refused. */
   refused = 0
   /** Refusals that came when even the share of the retained-message quota reserved for non-greedy users was full. */
   refusedBeyondReserve = 0

@@ -163,6 +163,7 @@ export class MqttClient {
 
   #ended(by: Parting | 'server', awayMs: number): void {
     if (this.#connection !== undefined) {
+      if (this.#connection.server.overQuota.delete(this.plan.name)) this.#isOverQuota = true
       this.#connection.endedBy ??= by
       this.#connection.lastHeardMs = this.#heardMs
     }
@@ -200,8 +201,9 @@ export class MqttClient {
     observers.mqttReceives(this, packet)
     switch (packet.type) {
       case 'connack':
-        this.#isOverQuota = packet.reason === mqtt.reasons.quotaExceeded
+        this.#isOverQuota = false
         if (packet.reason === mqtt.reasons.success) this.#accepted(packet.sessionPresent === true)
+        else this.complaints.push(`CONNACK ${packet.reason} refuses a valid CONNECT: ${packet.info}`)
         return
       case 'suback':
         this.#isSubscribed = true
