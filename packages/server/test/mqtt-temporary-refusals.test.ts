@@ -11,35 +11,33 @@ import { serve } from './support/server-under-test.js'
 
 const client = asClientId(1)
 
-/** What happens while a server's parent has not committed a client's CONNECT. */
+/** By the logged reason, what happens while a server's parent has not committed a client's CONNECT. */
 const conditions: Record<string, (node: InnerNode) => void> = {
-  'the server shuts down': (node) => {
+  'the server is shutting down': (node) => {
     node.turn({ type: 'leave' })
     for (let k = 0; k < 20; k++) node.pass(500)
   },
-  'the cluster does not answer': (node) => {
-    for (let k = 0; k < 130; k++) {
-      node.commitFromParent({ username: `user${k}`, salt: 'aa', verifier: 'bb' })
-      node.pass(500)
-    }
+  'the cluster did not answer': (node) => {
+    for (let k = 0; k < 130; k++) node.pass(500)
   },
-  'too much input waits': (node) => {
+  'too much input is waiting for a login, try again': (node) => {
     const packet = { type: 'unsubscribe', id: 1, filters: ['x'.repeat(60_000)] } as const
     node.turn({ type: 'mqtt-packets', client, packets: Array.from({ length: 200 }, () => packet) })
   },
 }
 
-for (const [condition, arise] of Object.entries(conditions))
-  test(`a CONNECT is closed without CONNACK, and the reason is logged, when ${condition}`, (t) => {
-    const node = new InnerNode()
+for (const [info, arise] of Object.entries(conditions))
+  test(`a CONNECT is closed without CONNACK, and the reason is logged: ${info}`, (t) => {
+    const node = new InnerNode({ timing: { silenceLimitMs: 600_000 } }).atNewestLevel()
     node.turn(
       { type: 'client-opened', client, freshToken: asSessionToken('0'.repeat(32)), dialect: 'mqtt' },
       { type: 'mqtt-packets', client, packets: [connectPacket({})] },
     )
+    t.false(node.effects.some(({ type }) => type === 'close-client'))
     arise(node)
     const ofType = (type: ServerEffect['type']) => node.effects.filter((effect) => effect.type === type)
     t.deepEqual(ofType('mqtt-send'), [])
-    t.like(ofType('client-refused'), [{ kind: 'login', code: 'unavailable', clientId: 'device' }])
+    t.like(ofType('client-refused'), [{ kind: 'login', code: 'unavailable', clientId: 'device', info }])
     t.like(ofType('close-client'), [{ client }])
   })
 

@@ -151,6 +151,7 @@ export class Turn {
     // Start the disk write first, since the confirmations to children (HELD) and to the parent (ACK) wait for it.
     persistence.collect()
     uplink.flush()
+    this.needs.barrier.sent()
     intake.acknowledge()
     // Advance the commit index only after this turn's ACKs have been handled and its new entries appended.
     commit.advance()

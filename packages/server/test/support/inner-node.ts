@@ -7,10 +7,12 @@ import {
   asServerId,
   asSessionToken,
   LogRun,
+  newestLevel,
   noPublisher,
   pendingIn,
   type AccessBody,
   type ClientId,
+  type EntryRun,
   type LinkId,
   type LogEntry,
   type RegisterBody,
@@ -73,6 +75,7 @@ export class InnerNode {
       contacts: [],
       clock,
       you: address('me'),
+      speaks: newestLevel,
     })
     if (this.core.inspect().role !== 'child') throw new Error('it has not attached')
     this.#log(marker)
@@ -91,11 +94,27 @@ export class InnerNode {
     return link
   }
 
+  /** Raises the cluster to the newest feature level, as MQTT needs. */
+  atNewestLevel(): this {
+    const body = platform.encodeUtf8(JSON.stringify({ level: newestLevel }))
+    this.#log({ ...marker, publisher: asPublisherId('other'), n: ++this.#learned, kind: 'level', body })
+    return this
+  }
+
   /** Delivers a committed registration or ACL rule from the parent. */
   commitFromParent(what: RegisterBody | AccessBody): void {
     const kind = 'verdict' in what ? 'access' : 'register'
     const body = platform.encodeUtf8(JSON.stringify(what))
     this.#log({ ...marker, publisher: asPublisherId('other'), n: ++this.#learned, kind, body })
+  }
+
+  /** Delivers a committed retained message that was published at another server. */
+  retainFromParent(topic: string, text: string): void {
+    const activity = { text, authenticated_user: 'anonymous' }
+    const line = { command: 'ACTIVITY_BROADCAST', meta: { qos: 1, in: 'text' }, activity }
+    const body = platform.encodeUtf8(`${JSON.stringify(line)}\n`)
+    const from = { publisher: asPublisherId('other'), n: ++this.#learned }
+    this.#log({ ...marker, ...from, kind: 'activity', topic, retain: 'keep', body })
   }
 
   /** Acts as the parent: takes the entries that the core has forwarded, and replicates them back to it as committed. */
@@ -105,6 +124,18 @@ export class InnerNode {
       if (message.type === 'UP')
         for (const entry of pendingIn(message.runs)) this.#log({ ...marker, ...entry })
     this.forgetSent()
+  }
+
+  /** Like `commitForwarded`, but the core gets all entries in one turn. */
+  commitForwardedAtOnce(): void {
+    const runs = this.sentTo(this.parent, 'UP').flatMap((message) => message.runs)
+    this.forgetSent()
+    if (runs.length > 0) this.commitEntries(runs)
+  }
+
+  /** Replicates these forwarded entries back to the core as committed, in one turn. */
+  commitEntries(runs: readonly EntryRun[]): void {
+    this.#log(...[...pendingIn(runs)].map((entry) => ({ ...marker, ...entry })))
   }
 
   receive(link: LinkId, message: ServerMessage): void {
@@ -198,13 +229,14 @@ export class InnerNode {
     }
   }
 
-  #log(entry: LogEntry): void {
-    const from = ++this.#logged
+  #log(...entries: LogEntry[]): void {
+    const from = this.#logged + 1
+    this.#logged += entries.length
     this.receive(this.parent, {
       type: 'LOG',
       from,
-      runs: [LogRun.of({ ...entry, timestamp: from })],
-      commit: from,
+      runs: entries.map((entry, k) => LogRun.of({ ...entry, timestamp: from + k })),
+      commit: this.#logged,
       ack: false,
     })
   }

@@ -73,6 +73,7 @@ const timedComponentsOf = (broker: BrokerComponents) => [
   broker.loginEnds,
   broker.decisions,
   broker.catchingUp,
+  broker.barrier,
   broker.loginFlood,
   broker.tickets,
   broker.serverList,
@@ -107,6 +108,7 @@ const timedComponentsOf = (broker: BrokerComponents) => [
 
 /** The components whose deadlines can change in a turn that only carries messages. */
 const timedByTrafficOf = (broker: BrokerComponents) => [
+  broker.barrier,
   broker.publisherOwners,
   broker.tracker,
   broker.fanOut,

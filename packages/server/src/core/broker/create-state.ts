@@ -8,6 +8,7 @@ import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
 import { OwnRules } from './acl/own-rules.js'
 import { Permissions } from './acl/permissions.js'
 import { ReadingRights } from './acl/reading-rights.js'
+import { Barrier } from './common/barrier.js'
 import type { ClientOutput } from './common/client-outbox.js'
 import { LossLedger } from './common/loss-ledger.js'
 import { MessageCodec } from './common/message-codec.js'
@@ -192,6 +193,7 @@ function createSessions(stored: StoredState, later: LaterComponents) {
     decisions,
     expiredPublishers,
     publisherOwners,
+    barrier: new Barrier(stored),
     connectionLog: new ConnectionLog(stored),
     cursors: new SessionCursors({ ...stored, quotas, sessions }),
     takeovers: new Takeovers({ ...stored, sessions }),

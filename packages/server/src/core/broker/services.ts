@@ -37,7 +37,6 @@ export interface ClientServices {
 
 export interface PublishServices {
   readonly publishing: Only<'publishing', 'acceptWill' | 'publishEvenIfFull' | 'publishWill'>
-  readonly ownEntries: Only<'ownEntries', 'publish'>
   readonly backpressure: Only<'backpressure', 'applyToChanges'>
 }
 
@@ -51,6 +50,7 @@ export interface StreamServices {
   readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter'>
   readonly policies: Only<'policies', 'purgedUpTo'>
   readonly retained: Only<'retained', 'matching' | 'of' | 'wasOvertaken'>
+  readonly barrier: Only<'barrier', 'ask' | 'catchUp'>
   readonly commit: Only<'commit', 'applied'>
   readonly log: Only<'log', 'activitiesBetween' | 'base' | 'runFrom'>
   readonly wallClock: Only<'wallClock', 'hybridMs'>

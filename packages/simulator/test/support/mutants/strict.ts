@@ -64,7 +64,7 @@ export const strictMutants: readonly Mutant[] = [
   {
     title: 'a read of a retained value does not wait for its server to catch up with the log',
     file: 'server/dist/core/broker/delivery/retained-reads.js',
-    from: 'read.barrier > this.#applied',
+    from: '!read.hasCaughtUp',
     to: 'false',
     in: 'strict-none',
   },

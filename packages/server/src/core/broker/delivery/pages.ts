@@ -69,14 +69,13 @@ export class Pages implements SessionListener {
       throw new InvalidCommand(`at most ${maxPending} history requests may be unanswered`)
     const fail = (why: Refusal): void =>
       outbox.sendToClient(client.id, { type: 'refused', request: 'history', id: command.id, ...why })
-    const request =
-      command.type === 'history' ? this.#begin(client, command) : this.#retainedReads.begin(client, command)
-    if ('code' in request) return fail(request)
+    const begun = command.type === 'history' ? this.#begin(client, command) : command
+    if ('code' in begun) return fail(begun)
     const bytes = heapCosts.request(command.filters)
     const whyNot = quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes)
     if (whyNot !== undefined) return fail(refusal('no-room', whyNot))
     connectionUsage.add(client.id, bytes)
-    requests.push(request)
+    requests.push('type' in begun ? this.#retainedReads.begin(client, begun) : begun)
     this.#pending.set(client.id, requests)
   }
 
@@ -122,7 +121,7 @@ export class Pages implements SessionListener {
       this.#pending.delete(client)
       const request = requests[0]!
       const isAnswered =
-        'barrier' in request
+        'hasCaughtUp' in request
           ? this.#retainedReads.advance(request, this.#newest, budget)
           : this.#advance(client, request, budget)
       if (isAnswered)

@@ -12,8 +12,8 @@ import type { DeliveryParts } from './parts.js'
 export interface RetainedRead {
   readonly client: ClientState
   readonly command: CommandOf<'retained'>
-  /** The serial number of the no-op log entry that must be applied before the read is answered. */
-  readonly barrier: number
+  /** Whether the read's barrier has been applied. */
+  hasCaughtUp: boolean
   /** The last message of the client's session that the read must reflect. */
   readonly afterId: number
   pollsLeft: number
@@ -30,21 +30,18 @@ const pollMs = 20
 const maxPolls = 1_500
 
 export class RetainedReads {
-  /**
-   * How many no-op barrier entries were requested, published and applied. At most one is in flight, and all reads that
-   * arrive meanwhile share the next.
-   */
-  #wanted = 0
-  #published = 0
-  #applied = 0
-
   constructor(private readonly needs: DeliveryParts) {}
 
   begin(client: ClientState, command: CommandOf<'retained'>): RetainedRead {
-    const barrier = (this.#wanted = this.#published + 1)
-    this.#publishBarrier()
+    const { barrier, sessions } = this.needs
     const afterId = Math.max(command.afterId ?? 0, client.session?.receivedUpTo ?? 0)
-    return { client, command, barrier, afterId, pollsLeft: maxPolls, isWaiting: false, deadlineMs: Infinity }
+    const waiting = { hasCaughtUp: false, pollsLeft: maxPolls, isWaiting: false, deadlineMs: Infinity }
+    const read: RetainedRead = { client, command, afterId, ...waiting }
+    barrier.ask({
+      isAlive: () => sessions.get(client.id) === client,
+      passed: () => void (read.hasCaughtUp = true),
+    })
+    return read
   }
 
   /**
@@ -54,7 +51,7 @@ export class RetainedReads {
   advance(read: RetainedRead, now: Timestamp, budget: Budget): boolean {
     const { time } = this.needs
     read.isWaiting = true
-    if (read.barrier > this.#applied) return false
+    if (!read.hasCaughtUp) return false
     if (this.#hasOwnMessages(read)) this.#answer(read, now, budget)
     else if (read.pollsLeft === 0)
       this.#refuse(
@@ -69,15 +66,6 @@ export class RetainedReads {
       return false
     }
     return true
-  }
-
-  #publishBarrier(): void {
-    if (this.#published > this.#applied || this.#published === this.#wanted) return
-    this.#published++
-    this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
-      this.#applied++
-      this.#publishBarrier()
-    })
   }
 
   /**

@@ -2,7 +2,6 @@
 import type { Effects } from '../../base/outbox.js'
 import type { PresenceRights } from '../delivery/presence-rights.js'
 import { Authentication } from './authentication.js'
-import { Barrier } from './barrier.js'
 import { CatchingUp } from './catching-up.js'
 import { Dismissals } from './dismissals.js'
 import { ExternalAccounts } from './external-accounts.js'
@@ -37,7 +36,7 @@ export function createLogins(
     numbered: new NumberedSessions(needs),
   }
   const loginParts = { ...needs, ...components }
-  const authentication = new Authentication({ ...loginParts, barrier: new Barrier(loginParts) })
+  const authentication = new Authentication(loginParts)
   const registration = new Registration(loginParts)
   const outsideAccounts = new ExternalAccounts({ ...loginParts, registration })
   const welcome = new Welcome(loginParts)

@@ -7,7 +7,7 @@
  */
 import { maxOfferedSalts, type RegisterBody } from '@jwp/protocol'
 import type { Directory } from '../accounts/directory.js'
-import type { Barrier } from './barrier.js'
+import type { Barrier } from '../common/barrier.js'
 import { whyNoHash, type Jobs } from './jobs.js'
 import type { LoginAnswer, LoginFlood } from './login-flood.js'
 

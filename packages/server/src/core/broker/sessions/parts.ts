@@ -1,4 +1,5 @@
 /** The dependencies of broker components that work with client connections and sessions. */
+import type { Barrier } from '../common/barrier.js'
 import type { CommonParts } from '../common/parts.js'
 import type { Quotas } from '../quotas/quotas.js'
 import type { ConnectionLog } from './connection-log.js'
@@ -12,6 +13,7 @@ import type { Takeovers } from './takeovers.js'
 import type { TopicReaders } from './topic-readers.js'
 
 export interface SessionParts extends CommonParts {
+  readonly barrier: Barrier
   readonly quotas: Quotas
   readonly sessions: Sessions
   readonly decisions: Decisions

@@ -1,6 +1,6 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
-import { anonymous, type RefusalCode } from '@jwp/protocol'
-import { heapCosts, textBytes, type PendingEntry } from '../../broker/services.js'
+import { anonymous, type LogIndex, type RefusalCode } from '@jwp/protocol'
+import { heapCosts, isShared, textBytes, type PendingEntry } from '../../broker/services.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import type { ClientView } from '../../broker/common/client-view.js'
@@ -55,10 +55,14 @@ export class Connection {
   #early: ClientPacket[] | undefined
   /**
    * A change of subscriptions waits for the client's earlier messages, so that it applies only to later ones and finds
-   * what the client has just retained. Later requests wait behind it.
+   * what the client has just retained. A SUBSCRIBE also waits for what other clients have retained at other servers.
+   * Later requests wait behind it.
    */
   readonly #deferred = new Fifo<Request>()
   #hasDeferredPayload = false
+  /** The packets that wait for this server to catch up with the cluster. */
+  #catchingUp: Set<ClientPacket> | undefined
+  #hasRecheckedWill = false
   #hasAliases = false
   /** The socket closed before CONNACK, but the client's pipelined packets are still to be handled. */
   #isLingering = false
@@ -72,7 +76,10 @@ export class Connection {
   /** Packets written since the socket became full. */
   #unread = 0
   readonly backlog: InputBacklog
-  /** The client has logged in, and waits until the connection that it takes over has no pending input. */
+  /**
+   * The client has logged in, and waits until the connection that it takes over has no pending input, or until this
+   * server has the current ACLs.
+   */
   #isQueued = false
   /** Whether `advance` must run the session: something other than a publish has happened, or the session is waiting. */
   isSessionDue = true
@@ -399,11 +406,31 @@ export class Connection {
   }
 
   #begin(connecting: Connecting): void {
+    if (this.#catchingUp !== undefined) return
     this.#isQueued = this.isSessionBusy(connecting.key)
     // Poll, because no event signals that the other connection's input has run out.
     connecting.deadlineMs = this.#isQueued ? this.needs.time.nowMs : undefined
     const rejection = this.#isQueued ? undefined : connecting.begin()
-    if (rejection !== undefined) this.close(rejection)
+    if (rejection === undefined) return
+    // A refusal is final for the client, and the rule that allows its will may not have reached this server yet.
+    if (rejection.reason === reasons.notAuthorized && !this.#hasRecheckedWill)
+      this.#isQueued = this.#hasRecheckedWill = this.#catchUp(this.#connect!)
+    if (!this.#isQueued) this.close(rejection)
+  }
+
+  /** Holds the packet until this server has applied what the cluster has acknowledged. @returns whether it must wait */
+  #catchUp(packet: ClientPacket): boolean {
+    const passed = (index: LogIndex): void => {
+      if (this.#catchingUp!.delete(packet) && this.#catchingUp!.size === 0) this.#catchingUp = undefined
+      // Later entries are applied in this turn too. Subscribe before them, or a message that was published right after
+      // the SUBSCRIBE would be missed.
+      const isNext = packet.type === 'subscribe' && this.#deferred.first === packet && this.#mayRun(packet)
+      if (isNext && index < this.needs.commit.applied)
+        this.#request(this.#deferred.shift()!, this.session!, index)
+    }
+    const waits = this.needs.barrier.catchUp({ isAlive: () => !this.#isOver, passed })
+    if (waits) (this.#catchingUp ??= new Set()).add(packet)
+    return waits
   }
 
   #accept(connecting: Connecting): void {
@@ -468,6 +495,7 @@ export class Connection {
       case 'pubrel':
       case 'subscribe':
       case 'unsubscribe':
+        if (readsRetained(packet)) this.#catchUp(packet)
         if (this.#deferred.length === 0 && this.#mayRun(packet)) return this.#request(packet, session)
         this.#deferred.push(packet)
         this.isSessionDue = true
@@ -493,12 +521,10 @@ export class Connection {
     return this.#hasDeferredPayload || this.#deferred.length > maxDeferred
   }
 
-  #mayRun({ type }: Request): boolean {
-    return (
-      type === 'publish' ||
-      type === 'pubrel' ||
-      this.#receiving!.published.n <= this.needs.sessionOperations.committed
-    )
+  #mayRun(packet: Request): boolean {
+    if (packet.type === 'publish' || packet.type === 'pubrel') return true
+    const hasOwnMessages = this.#receiving!.published.n <= this.needs.sessionOperations.committed
+    return hasOwnMessages && this.#catchingUp?.has(packet) !== true
   }
 
   /** Runs the deferred requests that are ready. @param isLast run them all, because the connection is ending */
@@ -509,9 +535,10 @@ export class Connection {
     if (deferred.length === 0) this.#hasDeferredPayload = false
   }
 
-  #request(packet: Request, session: Session): void {
+  /** @param index the log index at which a subscription begins, if that is below the applied index */
+  #request(packet: Request, session: Session, index?: LogIndex): void {
     if (packet.type === 'publish') return this.#publish(packet, session)
-    if (packet.type === 'subscribe') session.subscribe(packet)
+    if (packet.type === 'subscribe') session.subscribe(packet, index)
     else if (packet.type === 'unsubscribe') session.unsubscribe(packet)
     else return this.#receiving!.release(packet.id)
     this.statistics.changed(this.client.id, session, packet, this.#connect!.maximumPacketSize)
@@ -552,6 +579,10 @@ export class Connection {
     this.close({ reason: reasons.quotaExceeded, info, cause: 'messages-missed' })
   }
 }
+
+const readsRetained = (packet: Request): boolean =>
+  packet.type === 'subscribe' &&
+  packet.subscriptions.some(({ filter, retainHandling }) => retainHandling !== 2 && !isShared(filter))
 
 function takeCommitted(
   queue: Fifo<readonly [ServerPacket, PendingEntry]>,

@@ -175,13 +175,17 @@ export class Session implements SendingNeeds {
       : this.subscriptions.reliable(from - 1).length > 0
   }
 
-  subscribe({ id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>): void {
-    const { commit, topicReaders, readingRights, sessionOperations } = this.needs
+  /** @param after the log index that the table of retained messages has reached */
+  subscribe(
+    { id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>,
+    after = this.needs.commit.applied,
+  ): void {
+    const { topicReaders, readingRights, sessionOperations } = this.needs
     const { key, stamp, isPersistent } = this.holder
     let pending = noWait
     let isFull = false
     const store = (filter: string, options: SubscriptionOptions & { keepsFormer?: true }): void => {
-      const at = sessionOperations.positionAt(commit.applied)
+      const at = sessionOperations.positionAt(after)
       if (isPersistent)
         pending = sessionOperations.add({ does: 'subscribe', key, stamp, filter, ...options, at })
     }
@@ -218,13 +222,15 @@ export class Session implements SendingNeeds {
         return reasons.quotaExceeded
       }
       const kept =
-        before === undefined || haveSameOptions(before, options) ? 'needless' : this.#keepFormer(filter)
+        before === undefined || haveSameOptions(before, options)
+          ? 'needless'
+          : this.#keepFormer(filter, after)
       if (kept === 'no-room' && options.qos < before!.qos) return reasons.quotaExceeded
       const isNew = before === undefined || kept === 'here' || kept === 'stored'
-      this.subscriptions.set(filter, { ...options, after: isNew ? commit.applied : before.after })
+      this.subscriptions.set(filter, { ...options, after: isNew ? after : before.after })
       topicReaders.add(this.client.id, [filter])
       store(filter, kept === 'stored' ? { ...options, keepsFormer: true } : options)
-      this.queueing.expectRetained({ filter, options, after: commit.applied }, rows)
+      this.queueing.expectRetained({ filter, options, after }, rows)
       return options.qos
     })
     this.#reportRefused(asked, granted)
@@ -243,7 +249,8 @@ export class Session implements SendingNeeds {
       const row = this.subscriptions.all.get(filter)
       if (left === undefined && row === undefined) return reasons.noSubscriptionExisted
       if (left !== undefined && left.n > pending.n) pending = left
-      const isStored = row !== undefined && isSpecial(row) && this.#keepFormer(filter) === 'stored'
+      const isStored =
+        row !== undefined && isSpecial(row) && this.#keepFormer(filter, commit.applied) === 'stored'
       const at = isStored ? sessionOperations.positionAt(commit.applied) : undefined
       this.subscriptions.set(filter, undefined)
       if (!this.subscriptions.former.has(filter)) topicReaders.remove(this.client.id, [filter])
@@ -418,10 +425,10 @@ export class Session implements SendingNeeds {
    * Keeps a subscription that is about to be replaced or ended in force for the messages published so far
    * (MQTT-3.8.4-4, MQTT-3.10.4-3).
    */
-  #keepFormer(filter: string): 'needless' | 'no-room' | 'here' | 'stored' {
-    const { admission, commit, levelGate } = this.needs
+  #keepFormer(filter: string, until: LogIndex): 'needless' | 'no-room' | 'here' | 'stored' {
+    const { admission, levelGate } = this.needs
     const { all, former } = this.subscriptions
-    const row = { ...all.get(filter)!, filter, until: commit.applied }
+    const row = { ...all.get(filter)!, filter, until }
     if (Math.max(row.after, this.#markAt(this.queueing.position ?? 0)) >= row.until) return 'needless'
     if ((former.get(filter)?.length ?? 0) >= maxFormer || former.size >= maxFilters) return 'no-room'
     const isStored = this.isPersistent && levelGate.open(levelFive) === undefined

@@ -40,9 +40,8 @@ export class StaleInput {
   /** The held input by connection, oldest first. */
   readonly #held = new Map<Connection, Held>()
   #bytes = 0
-  /** The end of the last stall after which input was held, and the connections that were released since. */
-  #stall = { endedMs: -Infinity, released: new WeakSet<Connection>() }
-  #isCatchingUp = false
+  /** The last stall after which input was held, and the connections that were released since. */
+  #stall = { endedMs: -Infinity, hasCaughtUp: true, released: new WeakSet<Connection>() }
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -107,16 +106,15 @@ export class StaleInput {
   }
 
   #holdIfStale(connection: Connection, packets: readonly ClientPacket[]): Held | undefined {
-    const { liveness, ownEntries, time } = this.needs
+    const { barrier, liveness, time } = this.needs
     const { longStallEndedMs: endedMs } = liveness
     if (time.nowMs >= endedMs + staleForMs) return undefined
     const risky = connection.session === undefined ? 'connect' : 'publish'
     if (!packets.some(({ type }) => type === risky)) return undefined
     if (endedMs !== this.#stall.endedMs) {
-      this.#stall = { endedMs, released: new WeakSet() }
-      if (!this.#isCatchingUp)
-        ownEntries.publish('barrier', new Uint8Array(0), () => void (this.#isCatchingUp = false))
-      this.#isCatchingUp = true
+      const stall = { endedMs, hasCaughtUp: false, released: new WeakSet<Connection>() }
+      this.#stall = stall
+      barrier.ask({ isAlive: () => this.#stall === stall, passed: () => void (stall.hasCaughtUp = true) })
     }
     if (this.#stall.released.has(connection)) return undefined
     const held: Held = { packets: [], sinceMs: time.nowMs, bytes: 0 }
@@ -125,7 +123,7 @@ export class StaleInput {
   }
 
   #dueMs({ sinceMs }: Held): number {
-    return sinceMs + (this.#isCatchingUp ? maxHoldMs : minHoldMs)
+    return sinceMs + (this.#stall.hasCaughtUp ? minHoldMs : maxHoldMs)
   }
 
   #take(connection: Connection): readonly ClientPacket[] {
