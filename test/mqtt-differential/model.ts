@@ -46,6 +46,13 @@ interface Session {
   will: Message | undefined
 }
 
+/** Groups subscriptions by their identifiers, ascending. */
+function byIdentifier(subscriptions: readonly Subscribe[]): Subscribe[][] {
+  const keyOf = ({ identifier = 0 }: Subscribe): number => identifier
+  const keys = [...new Set(subscriptions.map(keyOf))].sort((a, b) => a - b)
+  return keys.map((key) => subscriptions.filter((each) => keyOf(each) === key))
+}
+
 const filtersOf = (topic: Topic): Filter[] => (topic === 's' ? [] : [topic, 't/+', 't/#'])
 const nameIn = ({ message }: Pick<Delivery, 'message'>): string =>
   nameOf({ topic: message.topic, payload: payloadOf(message) })
@@ -342,8 +349,8 @@ export class Model {
       const matching = filtersOf(message.topic)
         .flatMap((filter) => session.subscriptions.get(filter) ?? [])
         .filter(({ noLocal }) => noLocal !== true || session.client !== sender)
-      if (matching.length > 1 && this.#follows('overlapping subscriptions get one copy'))
-        this.#queue(session, message, matching)
+      if (matching.length > 1 && this.#follows('overlapping subscriptions get one copy per identifier'))
+        for (const same of byIdentifier(matching)) this.#queue(session, message, same)
       else if (
         matching.length > 1 &&
         session.connect.version === 4 &&

@@ -494,7 +494,6 @@ check(
       .map(({ qos, properties }) => `${qos}: ${[properties?.subscriptionIdentifier].flat().sort().join()}`)
       .sort()
   },
-  ['1: 1,2'],
   ['0: 2', '1: 1'],
 )
 

@@ -62,6 +62,16 @@ test("while servers are killed, MQTT clients lose nothing at QoS 1, get no dupli
     })
     await client.subscribeAsync('load/#', { qos: 2 })
   }
+  // Like Node-RED, this subscriber tells its overlapping subscriptions apart by their identifiers.
+  const copies = [new Map<string, number[]>(), new Map<string, number[]>()]
+  const flow = await open('flow', 5)
+  flow.on('message', (topic, payload, { properties }) => {
+    const topics = copies[(properties!.subscriptionIdentifier as number) - 1]!
+    if (!topics.has(topic)) topics.set(topic, [])
+    topics.get(topic)!.push(Number(payload.toString()))
+  })
+  for (const [k, filter] of ['load/#', 'load/+/+'].entries())
+    await flow.subscribeAsync(filter, { qos: 2, properties: { subscriptionIdentifier: k + 1 } })
   const pahos = await Promise.all(
     ([4, 5] as const).map((version) => startPaho(cluster, port, account, version)),
   )
@@ -111,7 +121,7 @@ test("while servers are killed, MQTT clients lose nothing at QoS 1, get no dupli
   await Promise.all(publishing)
 
   const readers = [
-    ...received.map((topics) => (topic: string) => topics.get(topic) ?? []),
+    ...[...received, ...copies].map((topics) => (topic: string) => topics.get(topic) ?? []),
     ...pahos.map((paho) => paho.received),
   ]
   for (const read of readers)

@@ -142,6 +142,7 @@ function sender(
       maximumPacketSize: Infinity,
       isPersistent: true,
       mayOmitAcknowledged: () => false,
+      maySendCopies: () => false,
       send: (packet, { n }) => sent.push({ ...packet, waits: n > 0 } as (typeof sent)[number]),
       logProgress: () => ({ n: 1 }),
       isWithdrawn: () => false,

@@ -84,7 +84,7 @@ export const formerName = ({ until, filter }: FormerRow): string => `${until}/${
 
 /** A message that has a packet id. */
 export interface Assignment {
-  /** The packet id, or 0 for a retained message that has not been sent yet (feature level 5). */
+  /** The packet id, or 0 for a retained message (feature level 5) or a copy (level 7) that has not been sent yet. */
   readonly id: number
   readonly index: LogIndex
   /** `received`: the client has the QoS 2 message, and only its packet id remains to be released. */
@@ -95,7 +95,10 @@ export interface Assignment {
    * do not send its messages.
    */
   readonly retained?: string | undefined
-  /** For a retained message, the identifier of the subscription that requested it. Feature level 5. */
+  /**
+   * For a retained message, the identifier of the subscription that requested it (feature level 5). Otherwise it marks
+   * one of several copies of a message, and is 0 for the copy without an identifier (level 7).
+   */
   readonly identifier?: number | undefined
   /**
    * For a retained message that is still unsent (`id` 0): it is due once the ordinary messages up to this log index
@@ -126,6 +129,7 @@ export const inFlightIndexes = ({ mark, assigned, sentUpTo = 0 }: ProgressRow): 
     .filter(({ state, retained }) => state !== 'received' && retained === undefined)
     .flatMap(({ index }) => (index > mark && index <= sentUpTo ? [index] : []))
     .sort((a, b) => a - b)
+    .filter((index, k, all) => index !== all[k - 1])
 
 /** A test whether all messages of a former subscription are acknowledged, although an earlier message may not be. */
 export function deliveredTest(progress: ProgressRow): (row: FormerRow) => boolean {

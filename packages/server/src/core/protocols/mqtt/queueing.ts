@@ -96,7 +96,8 @@ export class Queueing {
           this.#stoppedAt = message.index - 1
           break batches
         }
-        this.#queue(message, match)
+        this.#charge(message, match.copies?.length ?? 1)
+        this.sending.add(message, match)
       }
     this.account()
   }
@@ -212,9 +213,8 @@ export class Queueing {
     return Math.floor(this.needs.quotas.mqttQueues.capacityFor(this.client.member!.username))
   }
 
-  #queue(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {
-    this.#bytesLeft -= heapCosts.waitingMessage + message.payload.length
-    this.sending.add(message, match, request, id)
+  #charge({ payload }: Stored, copies: number): void {
+    this.#bytesLeft -= copies * (heapCosts.waitingMessage + payload.length)
   }
 
   /** @returns whether all retained messages due by `position` were queued, with at most `most` messages in the queue */
@@ -240,7 +240,8 @@ export class Queueing {
       return
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
     const qos = Math.min(options.qos, message.qos) as QoS
-    this.#queue(message, { qos, retain: true, subscriptionIds }, request, resumedId)
+    this.#charge(message, 1)
+    this.sending.addRetained(message, { qos, retain: true, subscriptionIds }, request, resumedId ?? 0)
   }
 
   /** The topic's retained message with this index. If it has been replaced since, it is read from the log. */

@@ -1,6 +1,9 @@
 /**
  * Delivery to one MQTT client: its send queue, packet ids and in-flight window. For a persistent session, a QoS 2
  * PUBLISH or PUBREL is sent only after the log has committed the packet id's new state.
+ *
+ * A message goes out in one copy per Subscription Identifier. Once its first copy is sent, the session's progress lists
+ * every copy that is unfinished, and the next connection sends only those.
  */
 import type { LogIndex } from '@jwp/protocol'
 import { noWait, type Assignment, type ProgressRow, type PendingEntry } from '../../broker/services.js'
@@ -12,8 +15,10 @@ import {
   reasons,
   type Acknowledgement,
   type OutgoingPublish,
+  type QoS,
   type ServerPacket,
 } from './packets.js'
+import { Resumed } from './resumed.js'
 import type { Match } from './subscriptions.js'
 import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 
@@ -23,6 +28,8 @@ export interface SendingNeeds {
   readonly isPersistent: boolean
   /** Whether every server skips the messages up to `sentUpTo` without a list of the acknowledged ones. */
   mayOmitAcknowledged(): boolean
+  /** Whether a message whose highest QoS is this may be sent in several copies. */
+  maySendCopies(qos: QoS): boolean
   /** Queues a packet behind the earlier ones. */
   send(packet: ServerPacket, after: PendingEntry): void
   /** Logs `progress` in this turn, if the session is persistent. */
@@ -38,7 +45,7 @@ export interface Job {
   settle(outcome: 'done' | 'returned' | 'too-large'): void
 }
 
-export interface Delivery extends Match {
+export interface Delivery extends Omit<Match, 'copies'> {
   /**
    * Cleared once sent, so that a client that never acknowledges holds little memory. A retained message stays, without
    * its payload.
@@ -46,9 +53,11 @@ export interface Delivery extends Match {
   message: Stored | undefined
   /** The message's log index in the stream; 0 for a retained message or a job, or after the log was truncated. */
   index: LogIndex
+  /** If the message is sent in several copies: this one's Subscription Identifier, or 0 if it has none. */
+  copy: number | undefined
   /** The subscription's request, if the message is sent because it is retained. */
-  readonly request?: RetainedRequest | undefined
-  readonly job?: Job | undefined
+  request: RetainedRequest | undefined
+  job: Job | undefined
   id: number
   state: 'queued' | Assignment['state'] | 'done'
 }
@@ -75,6 +84,9 @@ const nothing = new Uint8Array(0)
 const isOpen = ({ index, state, qos }: Delivery): boolean =>
   index > 0 && qos > 0 && state !== 'done' && state !== 'received'
 
+const identifierOf = ({ subscriptionIds }: Match): number => subscriptionIds[0] ?? 0
+const qosOf = ({ state }: Assignment): QoS => (state === 'qos-1' ? 1 : 2)
+
 export class Sending {
   readonly #queue = new Fifo<Delivery>()
   /** The sent messages in order, from the oldest unacknowledged one on. */
@@ -86,8 +98,9 @@ export class Sending {
    * the stream brings them again.
    */
   readonly #acknowledged = new LazyMap<LogIndex, true>()
-  readonly #resumed = new LazyMap<number, Assignment>()
-  readonly #resumedAt = new LazyMap<LogIndex, Assignment>()
+  readonly #resumed: Resumed
+  /** The queued copies, above QoS 0 and without a packet id, of messages whose first copy has been sent. */
+  readonly #unsentCopies = new LazyMap<Delivery, true>()
   /** Released packet ids, each of which can be reused once its entry is committed. */
   readonly #retired = new LazyMap<number, PendingEntry>()
   #lastId: number
@@ -117,12 +130,8 @@ export class Sending {
     this.#lastId = seed % maxId
     this.#settledUpTo = sentUpTo
     for (const index of acknowledged) this.#acknowledged.set(index, true)
-    for (const assignment of assigned) {
-      if (assignment.id === 0) continue
-      this.#resumed.set(assignment.id, assignment)
-      if (assignment.retained === undefined) this.#resumedAt.set(assignment.index, assignment)
-      if (assignment.state === 'received') this.#release(assignment, noWait)
-    }
+    this.#resumed = new Resumed(assigned)
+    for (const assignment of assigned) if (assignment.state === 'received') this.#release(assignment, noWait)
   }
 
   get queued(): number {
@@ -162,7 +171,7 @@ export class Sending {
 
   /** Whether the previous connection had this message in flight. */
   isResumed(index: LogIndex): boolean {
-    return this.#resumedAt.has(index)
+    return this.#resumed.has(index)
   }
 
   /** Adds the retained messages above QoS 0 that wait in the queue. */
@@ -171,42 +180,29 @@ export class Sending {
       if (request !== undefined && id === 0 && qos > 0) unsent.add(request, message!)
   }
 
-  /** @param id for a retained message, its packet id on the previous connection */
-  add(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {
-    const index = request === undefined ? message.index : 0
-    const before = index === 0 ? this.#resumed.get(id) : this.#resumedAt.get(index)
-    if (this.#acknowledged.has(index) || before?.state === 'received') return
-    this.#resumedAt.delete(index)
-    const qos = before === undefined ? match.qos : before.state === 'qos-1' ? 1 : 2
-    const { retain, subscriptionIds } = match
-    this.queuedBytes += message.payload.length
-    this.#queue.push({
-      qos,
-      retain,
-      subscriptionIds,
-      message,
-      index,
-      request,
-      job: undefined,
-      id: before?.id ?? 0,
-      state: 'queued',
-    })
+  /** Queues a message of the stream, in as many copies as it needs. */
+  add(message: Stored, match: Match): void {
+    const { index } = message
+    const unfinished = this.#resumed.take(index)
+    if (unfinished !== undefined) for (const each of unfinished) this.#addResumed(message, match, each)
+    else if (this.#acknowledged.has(index)) return
+    else if (match.copies === undefined || !this.needs.maySendCopies(match.qos))
+      this.#push(message, match, index)
+    else for (const copy of match.copies) this.#push(message, copy, index).copy = identifierOf(copy)
+  }
+
+  /** Queues a message that is sent because it is retained. @param id its packet id on the previous connection, or 0 */
+  addRetained(message: Stored, match: Match, request: RetainedRequest, id: number): void {
+    const before = this.#resumed.byId.get(id)
+    if (before?.state === 'received') return
+    const delivery = this.#push(message, before === undefined ? match : { ...match, qos: qosOf(before) }, 0)
+    delivery.request = request
+    delivery.id = before?.id ?? 0
   }
 
   /** Queues a message of a shared subscription, at QoS 0 or 1. */
-  addJob(message: Stored, { qos, retain, subscriptionIds }: Match, job: Job): void {
-    this.queuedBytes += message.payload.length
-    this.#queue.push({
-      qos,
-      retain,
-      subscriptionIds,
-      message,
-      index: 0,
-      request: undefined,
-      job,
-      id: 0,
-      state: 'queued',
-    })
+  addJob(message: Stored, match: Match, job: Job): void {
+    this.#push(message, match, 0).job = job
   }
 
   /** Gives this shared subscription's unsent jobs back to their group. */
@@ -225,12 +221,8 @@ export class Sending {
    */
   reached(position: LogIndex): void {
     this.#position = position
-    if (this.#resumedAt.size === 0) return
-    for (const [index, assignment] of this.#resumedAt) {
-      if (index > position) continue
-      this.#resumedAt.delete(index)
-      if (assignment.state !== 'received') this.abandon(assignment.id)
-    }
+    if (this.#resumed.isAwaiting)
+      for (const { id } of this.#resumed.takeBetween(0, position)) this.abandon(id)
   }
 
   /**
@@ -238,10 +230,10 @@ export class Sending {
    * have received the message.
    */
   abandon(id: number): void {
-    const assignment = this.#resumed.get(id)
+    const assignment = this.#resumed.byId.get(id)
     if (assignment === undefined) return
     if (assignment.state === 'qos-2') this.#release(assignment, this.needs.logProgress())
-    else this.#resumed.delete(id)
+    else this.#resumed.byId.delete(id)
   }
 
   /**
@@ -261,6 +253,7 @@ export class Sending {
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return
       this.#queue.shift()
+      if (next.copy !== undefined) this.#copyLeft(next)
       this.moves++
       const isWithdrawn = this.#waited-- > 0 && this.needs.isWithdrawn(message)
       this.queuedBytes -= message.payload.length
@@ -310,7 +303,7 @@ export class Sending {
     const state = delivery?.state
     if (type === 'pubrec' && reason < reasons.unspecified) {
       // Ignore a PUBREC for a packet id of the previous connection until its message has been resent.
-      if (delivery === undefined && this.#resumed.has(id)) return
+      if (delivery === undefined && this.#resumed.byId.has(id)) return
       if (state === 'qos-2') delivery!.state = 'received'
       // Log the PUBREC before PUBREL. Otherwise the client forgets the id, and the next server delivers the message
       // again.
@@ -354,9 +347,7 @@ export class Sending {
    * stream has not delivered again yet.
    */
   awaited(from: LogIndex, to: LogIndex): LogIndex[] {
-    return [...this.#resumedAt]
-      .flatMap(([index, { state }]) => (from <= index && index <= to && state !== 'received' ? [index] : []))
-      .sort((a, b) => a - b)
+    return this.#resumed.awaited(from, to)
   }
 
   /**
@@ -391,16 +382,29 @@ export class Sending {
     if (isFinal)
       for (const { index, state } of this.#sent) if (state === 'done' && index > mark) acknowledged.add(index)
     const assigned: Assignment[] = []
-    for (const { id, index, state, message, request, subscriptionIds, job } of this.#inFlight.values()) {
-      const comesAgain = request === undefined && (index === 0 || index > this.#settledUpTo)
+    for (const {
+      id,
+      index,
+      state,
+      message,
+      request,
+      subscriptionIds,
+      job,
+      copy,
+    } of this.#inFlight.values()) {
+      const comesAgain =
+        request === undefined && (index === 0 || (copy === undefined && index > this.#settledUpTo))
       if (job !== undefined || (state === 'qos-1' && comesAgain && !isFinal)) continue
       const position =
         request !== undefined
           ? { index: message!.index, retained: message!.topic, identifier: subscriptionIds[0] }
-          : { index }
+          : { index, ...(copy !== undefined && { identifier: copy }) }
       assigned.push({ id, state: state as Assignment['state'], ...position })
     }
-    return { mark, acknowledged: [...acknowledged], assigned: [...assigned, ...this.#resumed.values()] }
+    assigned.push(...this.#resumed.assignments)
+    for (const { index, qos, copy } of this.#unsentCopies.keys())
+      if (index > 0) assigned.push({ id: 0, state: qos === 1 ? 'qos-1' : 'qos-2', index, identifier: copy })
+    return { mark, acknowledged: [...acknowledged], assigned }
   }
 
   /**
@@ -416,10 +420,44 @@ export class Sending {
       if (delivery.qos > 0) (this.#truncated ??= []).push([delivery, end])
     }
     for (const index of this.#acknowledged.keys()) if (index > end) this.#acknowledged.delete(index)
-    for (const [index, assignment] of this.#resumedAt) {
-      if (index <= end) continue
-      this.#resumedAt.delete(index)
-      if (assignment.state !== 'received') this.abandon(assignment.id)
+    for (const { id } of this.#resumed.takeBetween(end + 1, Infinity)) this.abandon(id)
+  }
+
+  #push(message: Stored, { qos, retain, subscriptionIds }: Match, index: LogIndex): Delivery {
+    const delivery: Delivery = {
+      qos,
+      retain,
+      subscriptionIds,
+      message,
+      index,
+      copy: undefined,
+      request: undefined,
+      job: undefined,
+      id: 0,
+      state: 'queued',
+    }
+    this.queuedBytes += message.payload.length
+    this.#queue.push(delivery)
+    return delivery
+  }
+
+  /** Queues a message, or one copy of it, as the previous connection had sent it or was about to. */
+  #addResumed(message: Stored, match: Match, before: Assignment): void {
+    const { id, identifier: copy } = before
+    const { retain } = match.copies?.find((each) => identifierOf(each) === copy) ?? match
+    const subscriptionIds = copy === undefined ? match.subscriptionIds : copy === 0 ? [] : [copy]
+    const delivery = this.#push(message, { qos: qosOf(before), retain, subscriptionIds }, message.index)
+    delivery.id = id
+    delivery.copy = copy
+    if (id === 0) this.#unsentCopies.set(delivery, true)
+  }
+
+  /** Call when a copy has left the queue. From then on, the progress must tell which of its message's copies remain. */
+  #copyLeft(left: Delivery): void {
+    if (this.#unsentCopies.delete(left) || left.index === 0) return
+    for (let k = 0; this.#queue.at(k)?.index === left.index; k++) {
+      const next = this.#queue.at(k)!
+      if (next.id === 0 && next.qos > 0) this.#unsentCopies.set(next, true)
     }
   }
 
@@ -450,15 +488,15 @@ export class Sending {
   #track(delivery: Delivery, id: number, state: Assignment['state']): void {
     delivery.id = id
     delivery.state = state
-    this.#resumed.delete(id)
+    this.#resumed.byId.delete(id)
     this.#inFlight.set(id, delivery)
     if (state !== 'received') this.#sent.push(delivery)
     if (state !== 'qos-1') this.#exactlyOnce++
   }
 
-  #release({ id, index, retained }: Assignment, after: PendingEntry): void {
-    const streamIndex = retained === undefined ? index : 0
-    this.#track({ index: streamIndex } as Delivery, id, 'received')
+  #release({ id, index, retained, identifier }: Assignment, after: PendingEntry): void {
+    const delivery = retained === undefined ? { index, copy: identifier } : { index: 0 }
+    this.#track(delivery as Delivery, id, 'received')
     this.needs.send({ type: 'pubrel', id }, after)
   }
 
@@ -472,11 +510,11 @@ export class Sending {
   /** The next free packet id, or undefined if all are in use or wait for a commit. */
   #freeId(): number | undefined {
     if (this.#retired.size > 0) this.#freeRetired()
-    if (this.#retired.size + this.#resumed.size + this.#inFlight.size >= maxId) return undefined
+    if (this.#retired.size + this.#resumed.byId.size + this.#inFlight.size >= maxId) return undefined
     do this.#lastId = (this.#lastId % maxId) + 1
     while (
       this.#inFlight.has(this.#lastId) ||
-      this.#resumed.has(this.#lastId) ||
+      this.#resumed.byId.has(this.#lastId) ||
       this.#retired.has(this.#lastId)
     )
     return this.#lastId

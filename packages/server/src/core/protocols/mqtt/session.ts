@@ -3,7 +3,7 @@
  * far delivery has got.
  */
 import { metaOf, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
-import { isMemberTopic, isSysFilter, levelSix } from '@jwp/protocol/internal'
+import { isMemberTopic, isSysFilter, levelSeven, levelSix } from '@jwp/protocol/internal'
 import type { Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
@@ -24,7 +24,7 @@ import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
 import { isLiveOnly, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
-import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
+import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
 import { minWindow, Sending, type SendingNeeds } from './sending.js'
 import { Shares } from './shares.js'
@@ -121,6 +121,11 @@ export class Session implements SendingNeeds {
     return this.needs.levelGate.open(levelSix) === undefined
   }
 
+  /** Servers below feature level 7 cannot resume the copies of a message. */
+  maySendCopies(qos: QoS): boolean {
+    return qos === 0 || !this.isPersistent || this.needs.levelGate.open(levelSeven) === undefined
+  }
+
   send(packet: ServerPacket, after: PendingEntry): void {
     this.outgoing.push([packet, after])
   }
@@ -149,10 +154,13 @@ export class Session implements SendingNeeds {
       let match = this.subscriptions.match(message, this.holder)
       // Clear the retain flag of an outdated value, which a bridge would otherwise retain.
       if (match?.retain === true && this.needs.retained.wasOvertaken(message.topic, message.index))
-        match = { ...match, retain: false }
+        match = { ...match, retain: false, copies: match.copies?.map((each) => ({ ...each, retain: false })) }
       if (match === undefined || message.index > this.connectedAt) return match
       const isDue = message.index > this.sending.settledUpTo && match.qos > 0 && !isLiveOnly(message)
-      return isDue || this.sending.isResumed(message.index) ? match : undefined
+      if (!isDue && !this.sending.isResumed(message.index)) return undefined
+      return match.copies === undefined
+        ? match
+        : { ...match, copies: match.copies.filter(({ qos }) => qos > 0) }
     })
   }
 
@@ -221,6 +229,8 @@ export class Session implements SendingNeeds {
         isFull ||= rows.length > 0
         return reasons.quotaExceeded
       }
+      // Raise the feature level now. That is impossible during a failover, when the copies may be needed first.
+      if (options.identifier !== undefined && this.subscriptions.all.size > 0) this.maySendCopies(2)
       const kept =
         before === undefined || haveSameOptions(before, options)
           ? 'needless'

@@ -15,12 +15,21 @@ import { LazyMap } from './lazy-map.js'
 import type { Stored } from './messages.js'
 import type { QoS } from './packets.js'
 
-/** How one message is sent: once, however many subscriptions match. */
+/** How a message is sent in one packet, however many subscriptions match. */
 export interface Match {
   readonly qos: QoS
   readonly retain: boolean
   readonly subscriptionIds: readonly number[]
+  /**
+   * The preferred form, if the subscriptions differ in their identifiers: one packet for each identifier, and one for
+   * the subscriptions without any. Node-RED ignores a packet with several identifiers.
+   */
+  readonly copies?: readonly Match[] | undefined
 }
+
+/** A message with more identifiers than this, or whose copies would have more bytes, is sent in one packet. */
+const maxCopies = 64
+const maxCopiedBytes = 67_108_864
 
 const noIds: readonly number[] = []
 
@@ -118,17 +127,16 @@ export class Subscriptions {
   }
 
   match(message: Stored, session: { readonly key: string }): Match | undefined {
-    let qos = -1
-    let retain = false
-    let subscriptionIds = noIds
-    for (const row of this.#rowsOf(message.topic)) {
-      if (message.index <= row.after || message.index > (row.until ?? Infinity)) continue
-      if (row.noLocal === true && message.session === session.key) continue
-      qos = Math.max(qos, row.qos)
-      retain ||= row.retainAsPublished === true && message.isRetained
-      if (row.identifier !== undefined) subscriptionIds = [...subscriptionIds, row.identifier]
-    }
-    return qos < 0 ? undefined : { qos: Math.min(qos, message.qos) as QoS, retain, subscriptionIds }
+    const rows = this.#rowsOf(message.topic)
+    const all = matchOf(rows, message, session)
+    if (all === undefined || rows.length === 1 || all.subscriptionIds.length === 0) return all
+    const count = all.subscriptionIds.length
+    if (count > maxCopies || count * message.payload.length > maxCopiedBytes) return all
+    const copies = [undefined, ...all.subscriptionIds.toSorted((a, b) => a - b)].flatMap((identifier) => {
+      const own = rows.filter((row) => row.identifier === identifier)
+      return matchOf(own, message, session) ?? []
+    })
+    return copies.length === 1 ? all : { ...all, copies }
   }
 
   #rowsOf(topic: string): readonly Row[] {
@@ -164,4 +172,25 @@ export class Subscriptions {
       this.newest = Math.max(this.newest, until)
     }
   }
+}
+
+/** The single copy that serves all those of these subscriptions that apply to the message. */
+function matchOf(
+  rows: readonly Row[],
+  message: Stored,
+  session: { readonly key: string },
+): Match | undefined {
+  let qos = -1
+  let retain = false
+  let identifiers: Set<number> | undefined
+  for (const row of rows) {
+    if (message.index <= row.after || message.index > (row.until ?? Infinity)) continue
+    if (row.noLocal === true && message.session === session.key) continue
+    qos = Math.max(qos, row.qos)
+    retain ||= row.retainAsPublished === true && message.isRetained
+    if (row.identifier !== undefined) (identifiers ??= new Set()).add(row.identifier)
+  }
+  if (qos < 0) return undefined
+  const subscriptionIds = identifiers === undefined ? noIds : [...identifiers]
+  return { qos: Math.min(qos, message.qos) as QoS, retain, subscriptionIds }
 }

@@ -171,7 +171,10 @@ function viewOfRows({ persistent, commit }: QueryParts, key: string, row: Sessio
     (each) => each.retained !== undefined && each.state !== 'received',
   )
   const received = progress.assigned.filter(({ state }) => state === 'received').map(({ index }) => index)
-  const done = [...progress.acknowledged, ...received].filter((index) => index > position)
+  const unfinished = new Set(inFlightIndexes({ ...progress, sentUpTo: Infinity }))
+  const done = [...new Set([...progress.acknowledged, ...received])].filter(
+    (index) => index > position && !unfinished.has(index),
+  )
   return {
     subscriptions: subscriptions.map(([name, options]) =>
       mqttSubscriptionOf(name, options, row.expiryMs > 0),
