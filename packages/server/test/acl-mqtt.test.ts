@@ -135,3 +135,43 @@ for (const how of ['a deny', 'a purge'])
     release()
     t.deepEqual(await slow.upTo('last'), ['a/0', 'a/2', 'last'])
   })
+
+for (const protocolVersion of [4, 5] as const)
+  test(`with quiet denials, a denied filter and will of version ${protocolVersion} are accepted, and have no effect until a rule allows them`, async (t) => {
+    const server = await serve(t, { operatorToken, access: 'closed', mqttQuietDenials: true })
+    for (const words of [
+      'allow publish data/#',
+      'allow publish end',
+      'allow subscribe end',
+      'allow subscribe will/#',
+    ])
+      await rule(server, words)
+    const publisher = await device(t, server)
+    const publish = async (...topics: string[]) => {
+      for (const topic of topics)
+        await publisher.mqtt.publishAsync(topic, 'x', { qos: 1, retain: topic !== 'end' })
+    }
+    await publish('data/retained')
+    const { mqtt, upTo } = await device(t, server, { protocolVersion })
+    const filters = ['data/+', '$share/g/data/jobs/#', '$SYS/#', '$sys/events', 'will/#', 'end']
+    t.deepEqual(
+      (await mqtt.subscribeAsync(filters, { qos: 1 })).map(({ qos }) => qos),
+      filters.map(() => 1),
+    )
+    const [early, late] = [
+      await device(t, server, { protocolVersion, clientId: 'early', ...willOf('will/early') }),
+      await device(t, server, { protocolVersion, ...willOf('will/late') }),
+    ]
+    early.mqtt.stream.destroy()
+    await eventually('the first will is due', () => server.status().clients === 3)
+    await publish('data/a', 'data/jobs/a', 'end')
+    t.deepEqual(await upTo('end'), ['end'])
+
+    for (const words of ['allow subscribe data/#', 'allow publish will/#']) await rule(server, words)
+    await publish('data/b')
+    t.deepEqual(await upTo('data/b'), ['data/b'])
+    await publish('data/jobs/b')
+    t.deepEqual(await upTo('data/jobs/b'), ['data/jobs/b'])
+    late.mqtt.stream.destroy()
+    t.deepEqual(await upTo('will/late'), ['will/late'])
+  })

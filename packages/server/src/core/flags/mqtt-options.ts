@@ -1,5 +1,5 @@
 /** The cluster-wide options for MQTT clients. */
-import { defineOptions, duration, size } from '@jwp/protocol/options'
+import { defineOptions, duration, size, toggle } from '@jwp/protocol/options'
 import { groups } from './groups.js'
 
 export const mqttOptions = defineOptions({
@@ -25,6 +25,16 @@ export const mqttOptions = defineOptions({
     help: 'Longest keep-alive interval of MQTT 5 clients, which are told to use it; 0: each client chooses',
     raise: 'dead clients are noticed later',
     lower: 'idle devices must wake more often',
+  },
+  mqttQuietDenials: {
+    flag: 'mqtt-quiet-denials',
+    kind: toggle,
+    default: false,
+    env: 'JWP_MQTT_QUIET_DENIALS',
+    group: groups.clients,
+    core: 'limits.hasQuietDenials',
+    shouldMatch: true,
+    help: 'Grant MQTT filters and admit wills that the ACLs deny, as Mosquitto does; they deliver nothing, and are logged',
   },
   mqttSysIntervalMs: {
     flag: 'mqtt-sys-interval',

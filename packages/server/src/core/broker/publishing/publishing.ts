@@ -135,12 +135,26 @@ export class Publishing {
     this.#append(stored, undefined)
   }
 
-  /** Checks a will like a message, but claims no quota in the retained store yet. @throws RefusedMessage */
-  acceptWill(member: Member, message: Message & { readonly topic: string }, delayMs: number): WillRow {
+  /**
+   * Checks a will like a message, but claims no quota in the retained store yet.
+   * @param onDenied if given, a will that only the cluster's ACLs deny is accepted, since `publishWill` checks those
+   * again. Called with the reason.
+   * @throws RefusedMessage
+   */
+  acceptWill(
+    member: Member,
+    message: Message & { readonly topic: string },
+    delayMs: number,
+    onDenied?: (info: string) => void,
+  ): WillRow {
     const stored = this.store(member, message)
     const refused = this.#check(member, { ...stored, retain: undefined })
-    if (refused !== undefined)
-      throw new RefusedMessage(refused.message.replace(`${notPublishedText}: `, ''), refused.reason)
+    if (refused !== undefined) {
+      const info = refused.message.replace(`${notPublishedText}: `, '')
+      if (onDenied === undefined || (member.rules?.length ?? 0) > 0)
+        throw new RefusedMessage(info, refused.reason)
+      onDenied(info)
+    }
     const [{ topic }, { body, retain }, { username, clientId = '' }] = [message, stored, member]
     const hasOwnRule = isAllowedByLogin(member, topic)
     // Truncating the id does not affect ACL checks, since an id of this length cannot match a topic level anyway.

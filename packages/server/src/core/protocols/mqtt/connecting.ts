@@ -22,9 +22,11 @@ export class Connecting implements Holder {
   will: WillRow | undefined
   /**
    * Why this connection's will was dropped. As in Mosquitto, the client is still admitted without its will, unless the
-   * reason is an ACL denial.
+   * reason is an ACL denial and denials are not quiet.
    */
   willRejection: Rejection | undefined
+  /** With quiet denials: why the ACLs deny the will now. It is kept, in case they allow it when it is due. */
+  willDenial: string | undefined
   isPresent = false
   /** The deadline of the wait for the session's previous connection; undefined when not waiting. */
   deadlineMs: number | undefined
@@ -117,16 +119,18 @@ export class Connecting implements Holder {
     const { key, member, expiryMs, isPersistent, identity } = this
     const stamp = admission.nextStamp(key, this.stamp)
     const { will } = this.packet
+    const { hasQuietDenials } = this.needs.options.limits
+    const onDenied = hasQuietDenials ? (info: string): void => void (this.willDenial = info) : undefined
     const accepted =
       will &&
       submit(this.needs, will, { session: key, stamp }, (message) =>
-        publishing.acceptWill(member, message, isPersistent ? 1_000 * will.delaySeconds : 0),
+        publishing.acceptWill(member, message, isPersistent ? 1_000 * will.delaySeconds : 0, onDenied),
       )
     const isRejected = accepted !== undefined && 'reason' in accepted
     // Do not refuse a bridge whose will only reports its connection state: every bridge sets such a will, and its
     // operator may not know of it.
     const isForbidden = isRejected && accepted.reason === reasons.notAuthorized && !isBridgeState(will!.topic)
-    if (isForbidden && this.stamp === 0)
+    if (isForbidden && !hasQuietDenials && this.stamp === 0)
       return { ...accepted, info: `the will was refused: ${accepted.info}` }
     this.willRejection = isRejected ? accepted : undefined
     this.will = isRejected ? undefined : accepted

@@ -435,7 +435,7 @@ export class Connection {
 
   #accept(connecting: Connecting): void {
     const packet = this.#connect!
-    const { expiryMs, clientId, isPresent, willRejection } = connecting
+    const { expiryMs, clientId, isPresent, willDenial, willRejection } = connecting
     // Check the quota again: the user's other sessions may have loaded their stored subscriptions since this login.
     const isTakeover = this.needs.connectionUsage.hasTakenOver(this.client.id)
     const info =
@@ -467,6 +467,7 @@ export class Connection {
     this.session = new Session(this.needs, this.client, connecting, packet)
     this.statistics.accepted(this.client.id, this.session, packet.maximumPacketSize)
     if (willRejection !== undefined) this.drops.add(connecting, 'the will', packet.will!.topic, willRejection)
+    if (willDenial !== undefined) this.drops.addDeniedWill(connecting, packet.will!.topic, willDenial)
     this.memory.release()
     const early = this.#early ?? []
     this.#early = undefined

@@ -27,9 +27,18 @@ export class DropLog {
     topic: string,
     why: Rejection,
   ): void {
-    const { outbox, time } = this.needs
     if (why.isDelivered !== true) this.dropped++
     const kind = why.isDelivered === true ? `delivered but did not retain ${what}` : `dropped ${what}`
+    this.#log(from, kind, topic, why.info)
+  }
+
+  /** Logs a will that is accepted although the ACLs deny it. */
+  addDeniedWill(from: { readonly clientId: string }, topic: string, info: string): void {
+    this.#log(from, 'the ACLs deny the will', topic, info)
+  }
+
+  #log(from: { readonly clientId: string }, kind: string, topic: string, info: string): void {
+    const { outbox, time } = this.needs
     if (isBridgeState(topic)) {
       if (time.nowMs < this.#bridgeStatesMs) return
       this.#bridgeStatesMs = time.nowMs + bridgeStatesEveryMs
@@ -39,7 +48,7 @@ export class DropLog {
       this.#logged.set(from, logged.add(kind))
     }
     const quotedId = JSON.stringify(from.clientId.slice(0, 64))
-    outbox.report({ event: 'warning', info: `${kind} of the MQTT client ${quotedId}: ${why.info}` })
+    outbox.report({ event: 'warning', info: `${kind} of the MQTT client ${quotedId}: ${info}` })
   }
 
   addUnread(clientId: string, count: number): void {

@@ -2,7 +2,7 @@
  * An MQTT session while its client is connected to this server: its subscriptions, its delivery, and the logging of how
  * far delivery has got.
  */
-import { metaOf, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { isOwnInbox, metaOf, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import { isMemberTopic, isSysFilter, levelSeven, levelSix } from '@jwp/protocol/internal'
 import type { Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
@@ -192,6 +192,8 @@ export class Session implements SendingNeeds {
     const { key, stamp, isPersistent } = this.holder
     let pending = noWait
     let isFull = false
+    const { hasQuietDenials } = this.needs.options.limits
+    const quietlyDenied: string[] = []
     const store = (filter: string, options: SubscriptionOptions & { keepsFormer?: true }): void => {
       const at = sessionOperations.positionAt(after)
       if (isPersistent)
@@ -202,7 +204,10 @@ export class Session implements SendingNeeds {
     const granted = asked.map(({ filter, retainHandling, ...options }): number => {
       if (isShared(filter)) {
         if (!reserveQuota(filter, 0)) return reasons.quotaExceeded
-        const [reason, joined] = this.shares.subscribe(filter, options)
+        const [answer, joined] = this.shares.subscribe(filter, options)
+        const isQuiet = answer === reasons.notAuthorized && hasQuietDenials
+        const reason = isQuiet ? this.shares.awaitPermission(filter, options) : answer
+        if (isQuiet) quietlyDenied.push(filter)
         if (joined.n > pending.n) pending = joined
         if (reason < reasons.unspecified) store(filter, options)
         return reason
@@ -212,7 +217,11 @@ export class Session implements SendingNeeds {
         // Grant other `$` filters without subscribing: nothing is published under them.
         if (!isSysFilter(filter)) return options.qos
       }
-      if (!readingRights.mayUseFilter(this.client, filter)) return reasons.notAuthorized
+      const isDenied = !readingRights.mayUseFilter(this.client, filter)
+      if (isDenied && !hasQuietDenials) return reasons.notAuthorized
+      if (isDenied) quietlyDenied.push(filter)
+      // The ACLs are checked for each message, so a denied filter is harmless. Another client's inbox is not.
+      if (isDenied && !isOwnInbox(filter, this.client.member!.username, undefined)) return options.qos
       // Room presence has no backlog, so grant only QoS 0.
       if (isMemberTopic(filter)) options.qos = 0
       const before = this.subscriptions.all.get(filter)
@@ -222,7 +231,7 @@ export class Session implements SendingNeeds {
         before === undefined ? isFull || this.subscriptions.all.size >= maxFilters : isFull && wantsRetained
       )
         return reasons.quotaExceeded
-      const rows = wantsRetained ? this.#retainedFor(filter, options) : []
+      const rows = wantsRetained && !isDenied ? this.#retainedFor(filter, options) : []
       if (!reserveQuota(filter, rows.length)) {
         // The retained messages exceed the quota. Refuse this packet's remaining filters too, rather than repeat an
         // expensive lookup for each.
@@ -244,6 +253,7 @@ export class Session implements SendingNeeds {
       return options.qos
     })
     this.#reportRefused(asked, granted)
+    this.needs.connectionLog.refused(this.client, quietlyDenied, 'acl')
     // Log the session's progress, which records the retained messages that it has yet to get. This also refreshes its
     // logged acknowledged position, which is not kept up to date while no subscription needs it.
     this.logProgress()

@@ -1,6 +1,7 @@
 /** One connection's shared subscriptions: `$share/NAME/FILTER` makes it a member of that consumer group. */
 import { whyNoFilter, whyNoGroupName, type LogIndex, type Refusal } from '@jwp/protocol'
 import {
+  heapCosts,
   Membership,
   noWait,
   type Slice,
@@ -26,7 +27,7 @@ const tooLarge = "the message exceeds the MQTT client's maximum packet size"
 export class Shares {
   /** The joined subscriptions. One that the client has unsubscribed from stays until its messages are acknowledged. */
   readonly #all = new LazyMap<string, { options: SubscriptionOptions; readonly membership: Membership }>()
-  /** Stored subscriptions that could not join their groups. */
+  /** Granted subscriptions that could not join their groups. */
   readonly #suspended = new LazyMap<string, SubscriptionOptions>()
 
   constructor(
@@ -53,11 +54,16 @@ export class Shares {
 
   /** Resumes a stored subscription. If it is denied, it is retried whenever the ACLs change. */
   resume(shared: string, options: SubscriptionOptions): void {
-    if (this.subscribe(shared, options)[0] < reasons.unspecified) return
-    this.#suspended.set(shared, options)
-    this.needs.members.whenRulesChange(this.client.id, () => {
-      for (const each of [...this.#suspended]) this.resume(...each)
-    })
+    if (this.subscribe(shared, options)[0] >= reasons.unspecified) this.#suspend(shared, options)
+  }
+
+  /** Grants a denied subscription, which joins its group once the ACLs allow that. @returns the reason code */
+  awaitPermission(shared: string, options: SubscriptionOptions): number {
+    const bytes = this.#suspended.has(shared) ? 0 : heapCosts.filter(shared)
+    if (this.needs.quotas.connectionMemory.whyNot(this.client.member!.username, bytes) !== undefined)
+      return reasons.quotaExceeded
+    this.#suspend(shared, options)
+    return Math.min(options.qos, 1)
   }
 
   /**
@@ -105,7 +111,7 @@ export class Shares {
       },
     )
     if (!(membership instanceof Membership)) return [subackReasonFor(membership), noWait]
-    this.#suspended.delete(shared)
+    this.#endSuspension(shared)
     this.#all.set(shared, { options, membership })
     return [options.qos, membership.pending]
   }
@@ -115,7 +121,7 @@ export class Shares {
    * @returns the log entry to wait for, or undefined if there is no such subscription
    */
   unsubscribe(shared: string): PendingEntry | undefined {
-    if (this.#suspended.delete(shared)) return noWait
+    if (this.#endSuspension(shared)) return noWait
     const membership = this.#all.get(shared)?.membership
     if (membership === undefined || membership.isRetiring) return undefined
     this.sending.returnQueued(membership)
@@ -125,6 +131,22 @@ export class Shares {
   /** On DISCONNECT, returns the unacknowledged messages to their groups without counting a failed attempt. */
   returnJobs(): void {
     for (const [shared, { membership }] of [...this.#all]) this.#leave(shared, membership)
+  }
+
+  #suspend(shared: string, options: SubscriptionOptions): void {
+    const { connectionUsage, members } = this.needs
+    if (!this.#suspended.has(shared)) connectionUsage.add(this.client.id, heapCosts.filter(shared))
+    this.#suspended.set(shared, options)
+    members.whenRulesChange(this.client.id, () => {
+      for (const each of [...this.#suspended]) this.resume(...each)
+    })
+  }
+
+  /** @returns whether the subscription was suspended */
+  #endSuspension(shared: string): boolean {
+    if (!this.#suspended.delete(shared)) return false
+    this.needs.connectionUsage.add(this.client.id, -heapCosts.filter(shared))
+    return true
   }
 
   #leave(shared: string, membership: Membership): PendingEntry {
