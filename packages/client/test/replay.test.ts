@@ -121,13 +121,14 @@ for (const [asked, next] of [
     )
   })
 
-test('an unreadable retained message causes a warning, and does not move the log position', (t) => {
+test('an unreadable retained message causes a warning and a gap, and does not move the log position', (t) => {
   const bench = reading()
   bench.take()
   const line = { ...place(3), publisher: 'other', n: 1, past: 'retained' }
   bench.give({ type: 'unreadable', place: line as never, info: 'too long' })
   t.deepEqual(eventsIn(bench.take()), [
     { event: 'warning', info: 'the activity at 3 cannot be read: too long' },
+    { event: 'gap', from: 3, to: 3, missed: 1 },
   ])
   t.deepEqual((failOver(bench, {})['resume'] as { lineage: unknown }).lineage, [[epoch, 9]])
 })

@@ -57,3 +57,4 @@ export {
 export * from './operator-api.js'
 export { clientsTopic, isSystemTopic } from './system-topics.js'
 export { whyNoExpiry } from './message-expiry.js'
+export { maxMqttPacketBytes, maxStoredBytes } from './stored-size.js'

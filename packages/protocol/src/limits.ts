@@ -4,7 +4,7 @@
 export const maxLineBytes = 1_048_576
 /**
  * The longest line that subscribers must accept, in bytes: a published line plus what servers add and escape. Raise it
- * only together with the limit of clients in other languages.
+ * only together with the limit of clients in other languages. They may skip longer lines, which hold MQTT messages.
  */
 export const maxFinishedLineBytes = 2_097_152
 /** Longest frame between servers, in bytes. Above the largest batch that we send ourselves. */

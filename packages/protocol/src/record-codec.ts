@@ -2,7 +2,7 @@
  * The stored form of a message with any payload. It is the line that JSON subscribers get, with a member `meta` before
  * the activity. The activity is the payload itself if that is a JSON object, else `{text}` or `{base64}`.
  */
-import { fromBase64, toBase64 } from './base64.js'
+import { base64Length, fromBase64, readBase64, toBase64, writeBase64 } from './base64.js'
 import { readClientLine } from './client-line.js'
 import { maxPlaceBytes, membersAt } from './finished-line.js'
 import { jsonForOneLine } from './json-line.js'
@@ -16,21 +16,30 @@ type Text = Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
 /** Provides the memory for a result. */
 type Allocate = (length: number) => Uint8Array
 
+/** A larger payload is stored as binary data. Checking and escaping it could outlast the heartbeat timeout. */
+const maxTextBytes = 4_194_304
+
 const userMember = ascii('"authenticated_user":"')
 const [wrapperHead, textHead, base64Head] = [ascii('{"activity":'), ascii('"text":"'), ascii('"base64":"')]
 
-/** Like `buildRecord`, with a caller-supplied allocator. A frozen `meta` is encoded once for consecutive messages. */
+/**
+ * Like `buildRecord`, with a caller-supplied allocator. A frozen `meta` is encoded once for consecutive messages.
+ * @param maxBytes the limit on the line, including its log position. A form that exceeds it is replaced by base64.
+ */
 export function writeRecord(
   payload: Uint8Array,
   meta: MessageMeta,
   ending: Uint8Array,
   text: Text,
   allocate: Allocate,
+  maxBytes = maxFinishedLineBytes,
 ): Uint8Array | undefined {
+  if (payload.length > maxBytes) return undefined
+  if (payload.length > maxTextBytes) return writeBinaryRecord(payload, meta, ending, text, allocate, maxBytes)
   const isPlain = isPrintableAscii(payload)
   if (isPlain && payload[0] === openCurly && endOfMembers(payload, 1) === payload.length - 1)
-    return objectLine(headOf(meta, undefined, text), payload, ending, allocate)
-  return writeOtherRecord(payload, isPlain, meta, ending, text, allocate)
+    return objectLine(headOf(meta, undefined, text), payload, ending, allocate, maxBytes)
+  return writeOtherRecord(payload, isPlain, meta, ending, text, allocate, maxBytes)
 }
 
 /** A separate function, since its closures would cost the common case an allocation. */
@@ -41,38 +50,42 @@ function writeOtherRecord(
   ending: Uint8Array,
   text: Text,
   allocate: Allocate,
+  maxBytes: number,
 ): Uint8Array | undefined {
-  const build = (more: MessageMeta | undefined, members: Uint8Array): Uint8Array | undefined =>
-    objectLine(
-      headOf(meta, more, text),
-      joined([Uint8Array.of(openCurly), members, Uint8Array.of(closeCurly)], allocate),
-      ending,
-      allocate,
-    )
-  const asMember = (more: MessageMeta, value: string): Uint8Array | undefined =>
-    build(more, text.encodeUtf8(`"${more.in}":${jsonForOneLine(value)}`))
-  const decoded = isPlain ? undefined : textOf(payload, text)
+  const build = (more: MessageMeta | undefined, ...object: Uint8Array[]): Uint8Array | undefined =>
+    objectLine(headOf(meta, more, text), joined(object, allocate), ending, allocate, maxBytes)
+  const decoded = isPlain || escapedLengthOf(payload) > maxBytes ? undefined : textOf(payload, text)
   let line: Uint8Array | undefined
   if (isPlain || decoded !== undefined) {
     const members = membersOf(payload, text, allocate)
-    if (members !== undefined)
-      line = build(
-        isSame(members, payload.subarray(1, -1)) ? undefined : { raw: toBase64(payload, text) },
-        members,
-      )
-    else if (isPlain && !payload.includes(quote) && !payload.includes(backslash))
-      line = objectLine(
-        headOf(meta, inText, text),
-        joined([textOpening, payload, textClosing], allocate),
-        ending,
-        allocate,
-      )
-    else line = asMember(inText, decoded ?? text.decodeUtf8(payload))
+    if (members !== undefined) {
+      const isUnchanged = isSame(members, payload.subarray(1, -1))
+      line = build(isUnchanged ? undefined : { raw: toBase64(payload, text) }, opening, members, closing)
+    } else if (isPlain && !payload.includes(quote) && !payload.includes(backslash))
+      line = build(inText, textOpening, payload, textClosing)
+    else
+      line = build(inText, text.encodeUtf8(`{"text":${jsonForOneLine(decoded ?? text.decodeUtf8(payload))}}`))
   }
-  return line ?? asMember(inBase64, toBase64(payload, text))
+  return line ?? writeBinaryRecord(payload, meta, ending, text, allocate, maxBytes)
+}
+
+function writeBinaryRecord(
+  payload: Uint8Array,
+  meta: MessageMeta,
+  ending: Uint8Array,
+  text: Text,
+  allocate: Allocate,
+  maxBytes: number,
+): Uint8Array | undefined {
+  if (base64Length(payload.length) > maxBytes) return undefined
+  const letters = allocate(base64Length(payload.length))
+  writeBase64(payload, letters)
+  const object = joined([opening, base64Head, letters, textClosing], allocate)
+  return objectLine(headOf(meta, inBase64, text), object, ending, allocate, maxBytes)
 }
 
 const [inText, inBase64] = [{ in: 'text' }, { in: 'base64' }] as const
+const [opening, closing] = [Uint8Array.of(openCurly), Uint8Array.of(closeCurly)]
 const [textOpening, textClosing] = [ascii('{"text":"'), ascii('"}')]
 
 let lastHead: { meta: MessageMeta; more: MessageMeta | undefined; bytes: Uint8Array } | undefined
@@ -88,17 +101,18 @@ function headOf(meta: MessageMeta, more: MessageMeta | undefined, text: Text): U
 
 /**
  * @param object the activity's JSON, including its braces
- * @returns undefined if the line would be too long for subscribers
+ * @returns undefined if the line would be longer than `maxBytes`
  */
 function objectLine(
   head: Uint8Array,
   object: Uint8Array,
   ending: Uint8Array,
   allocate: Allocate,
+  maxBytes: number,
 ): Uint8Array | undefined {
   // A comma replaces the object's closing brace, unless the object is empty.
   const endingAt = head.length + (object.length === 2 ? 1 : object.length)
-  if (endingAt + ending.length + maxPlaceBytes > maxFinishedLineBytes) return undefined
+  if (endingAt + ending.length + maxPlaceBytes > maxBytes) return undefined
   const line = allocate(endingAt + ending.length)
   line.set(head)
   line.set(object, head.length)
@@ -121,7 +135,7 @@ export function readPayload(body: Uint8Array, meta: MessageMeta, text: Text, all
     return object
   }
   const members = body.subarray(from, end)
-  if (meta.in === 'base64') return fromBase64(text.decodeUtf8(members.subarray(base64Head.length, -1)))
+  if (meta.in === 'base64') return readBase64(members.subarray(base64Head.length, -1))
   const literal = members.subarray(textHead.length - 1)
   return literal.includes(backslash)
     ? text.encodeUtf8(JSON.parse(text.decodeUtf8(literal)) as string)
@@ -131,6 +145,22 @@ export function readPayload(body: Uint8Array, meta: MessageMeta, text: Text, all
 function isPrintableAscii(bytes: Uint8Array): boolean {
   for (let k = 0; k < bytes.length; k++) if (bytes[k]! < 0x20 || bytes[k]! >= 0x7f) return false
   return true
+}
+
+/**
+ * A lower bound on the size of the bytes in JSON, or Infinity if they are certainly not UTF-8. This spares most binary
+ * payloads a conversion to text.
+ */
+function escapedLengthOf(bytes: Uint8Array): number {
+  let { length } = bytes
+  for (let k = 0, previous = 0; k < bytes.length; k++) {
+    const byte = bytes[k]!
+    if (byte < 0x08 || (byte > 0x0d && byte < 0x20)) length += 5
+    else if (byte > 0xf4 || (byte >= 0x80 && byte < 0xc0 ? previous < 0x80 : previous >= 0xc0))
+      return Infinity
+    previous = byte
+  }
+  return length
 }
 
 /** Decodes the bytes, or returns undefined if they are not valid UTF-8. */

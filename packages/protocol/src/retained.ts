@@ -1,7 +1,8 @@
 /** Retained messages: the last one of each topic is delivered first to new subscribers. */
 import { asEpoch, asPublisherId, type Epoch, type LogIndex, type PublisherId, type Timestamp } from './ids.js'
-import { maxFinishedLineBytes, maxTopicBytes } from './limits.js'
+import { maxTopicBytes } from './limits.js'
 import { bytes, count, flag, maybe, record, text, type Check } from './shape.js'
+import { maxStoredBytes } from './stored-size.js'
 
 /** Whether an activity becomes its topic's retained message or clears it. */
 export type RetainMark = 'keep' | 'clear'
@@ -21,7 +22,7 @@ export interface RetainedRow {
 
 const fields = record({
   topic: text(maxTopicBytes),
-  line: bytes(maxFinishedLineBytes),
+  line: bytes(maxStoredBytes),
   publisher: text(320),
   n: count,
   epoch: text(352),

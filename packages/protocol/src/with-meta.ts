@@ -4,6 +4,7 @@ import { jsonForOneLine } from './json-line.js'
 import { maxFinishedLineBytes } from './limits.js'
 import type { Platform } from './machine.js'
 import type { MessageMeta } from './message-record.js'
+import { maxStoredBytes } from './stored-size.js'
 
 /**
  * The size limit for the rewritten message. Servers reserve more space than they need for appending the log position.
@@ -11,7 +12,7 @@ import type { MessageMeta } from './message-record.js'
  */
 const maxBytes = maxFinishedLineBytes - maxPlaceBytes / 2
 
-/** Returns undefined if the new line would be too long for subscribers. */
+/** Returns undefined if the new line would be too long for the subscribers that can take the old one. */
 export function withMeta(
   body: Uint8Array,
   meta: MessageMeta,
@@ -24,5 +25,5 @@ export function withMeta(
   line.set(body.subarray(0, firstMemberAt))
   line.set(head, firstMemberAt)
   line.set(rest, firstMemberAt + head.length)
-  return line.length <= maxBytes ? line : undefined
+  return line.length <= (body.length <= maxBytes ? maxBytes : maxStoredBytes) ? line : undefined
 }

@@ -92,6 +92,8 @@ export interface SharedPortOptions {
    */
   readonly firstByteTimeoutMs?: number
   readonly maxLineBytes?: number
+  /** The largest MQTT packet, which a WebSocket message must be able to hold. */
+  readonly mqttMaxPacketBytes?: number
   /** How often a WebSocket is pinged, in milliseconds. Default: 25,000. */
   readonly pingEveryMs?: number
   /** The HTTP server's timeouts, and how often they are checked, in milliseconds. */
@@ -390,10 +392,11 @@ export class SharedPort {
       return this.#refuseClient(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
     socket.write(answer as string)
     startPinging(socket, this.#options.pingEveryMs)
+    const maxMqttMessageBytes = Math.max(maxFinishedLineBytes, this.#options.mqttMaxPacketBytes ?? 0)
     const framing =
       mqtt === undefined
         ? new WebSocketFraming(socket, this.#textFrame, this.#options.maxLineBytes)
-        : new WebSocketFraming(socket, this.#binaryFrame, maxFinishedLineBytes)
+        : new WebSocketFraming(socket, this.#binaryFrame, maxMqttMessageBytes)
     this.#takeClient(
       socket,
       { dialect: mqtt === undefined ? 'lines' : 'mqtt', framing },

@@ -51,7 +51,10 @@ export class WebSocketFraming implements LineFraming {
       },
       onError: (code, info) => {
         if (code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH')
-          this.#fail(closeCodes.tooLong, `a line is longer than ${longestLineBytes} bytes`)
+          this.#fail(
+            closeCodes.tooLong,
+            `a ${frames.kind === 'binary' ? 'WebSocket message' : 'line'} is longer than ${longestLineBytes} bytes`,
+          )
         else if (code === 'WS_ERR_TOO_MANY_BUFFERED_PARTS')
           this.#fail(closeCodes.tooMany, 'a WebSocket message has too many fragments')
         else this.#fail(closeCodes.badFrame, info)

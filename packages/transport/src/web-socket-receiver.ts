@@ -7,6 +7,8 @@ import * as ws from 'ws'
 
 /** Limits buffered chunks, so that a message sent byte by byte cannot cost a buffer object per byte. */
 const maxChunks = 4_096
+/** A larger message may have more chunks, since a slow link delivers it in single TCP segments. */
+const bytesPerChunk = 512
 /** Frames that one message may come in. */
 const maxFragmentCount = 256
 
@@ -41,7 +43,7 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
   const receiver = new (ws as unknown as Library).Receiver({
     isServer: true,
     maxPayload: maxMessageBytes,
-    maxBufferedChunks: maxChunks,
+    maxBufferedChunks: Math.max(maxChunks, Math.floor(maxMessageBytes / bytesPerChunk)),
     maxFragments: maxFragmentCount,
     skipUTF8Validation: true,
   })

@@ -149,15 +149,15 @@ export class Receiving {
   #skipUnreadable(place: LinePosition, info: string): void {
     const { readFlow, progress, outbox } = this.#needs
     const { index, past } = place
-    if (past !== undefined)
-      return outbox.report({ event: 'warning', info: `the activity at ${index} cannot be read: ${info}` })
+    const report = (): void => {
+      outbox.report({ event: 'warning', info: `the activity at ${index} cannot be read: ${info}` })
+      outbox.report({ event: 'gap', from: index, to: index, missed: 1 })
+    }
+    if (past !== undefined) return report()
     if (readFlow.mustSkip) readFlow.skip()
     else {
       progress.arrivedAt(place)
-      if (progress.isNew(place) && !readFlow.hasSkipped) {
-        outbox.report({ event: 'warning', info: `the activity at ${index} cannot be read: ${info}` })
-        outbox.report({ event: 'gap', from: index, to: index, missed: 1 })
-      }
+      if (progress.isNew(place) && !readFlow.hasSkipped) report()
       progress.confirmIfDue()
     }
   }

@@ -1,11 +1,13 @@
 /** Measures what client sockets hold outside the heap, and tells the core when that exceeds the limit. */
-import type { ClientId } from '@jwp/protocol'
+import { maxFinishedLineBytes, type ClientId } from '@jwp/protocol'
+import { maxMqttPacketBytes } from '@jwp/protocol/internal'
 import type { ServerInput } from '@jwp/server/core'
 import type { ClientConnection } from './client-connection.js'
 
 const checkEveryMs = 500
-/** Blank lines and WebSocket pings are read but not kept, and no message is longer than this. */
-const maxInputBytes = 2_097_152
+/** Blank lines and WebSocket pings are read but not kept, and no message of this dialect is longer than this. */
+const maxInputBytesOf = ({ dialect }: ClientConnection): number =>
+  dialect === 'mqtt' ? maxMqttPacketBytes : maxFinishedLineBytes
 
 export class BufferWatch {
   /**
@@ -59,7 +61,7 @@ export class BufferWatch {
         continue
       }
       const { unsentBytes, readBytes = 0 } = connection
-      const input = Math.min(maxInputBytes, readBytes - (this.#handled.get(connection) ?? 0))
+      const input = Math.min(maxInputBytesOf(connection), readBytes - (this.#handled.get(connection) ?? 0))
       const bytes = input + (unsentBytes === 0 ? 0 : Math.min(unsentBytes, this.#queued.get(connection) ?? 0))
       if (bytes > 0) buffers.push([client, bytes])
       // Keep watching a paused socket, since its read buffer can fill without any event.

@@ -193,8 +193,10 @@ export class LinkShell {
   }
 }
 
-/** Estimates the size of a message that is not packed. Only snapshot rows make one large. */
+/** Estimates the size of a message that is not packed. Only snapshot rows and history make one large. */
 function approximateBytes(message: ServerMessage): number {
   if (message.type === 'SNAPSHOT' || message.type === 'SNAPSHOT_PART') return bytesOfRows(message)
-  return 256
+  if (message.type === 'HISTORY_EXCERPT') return 256 + (message.messages?.length ?? 0)
+  if (message.type !== 'HISTORY_PART') return 256
+  return (message.part?.chunks ?? []).reduce((sum, { length }) => sum + length, 256)
 }

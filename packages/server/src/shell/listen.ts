@@ -32,7 +32,7 @@ export async function listen(
 ): Promise<SharedPort> {
   const { listenPort, bindHost, tls } = options
   const proxies = rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
-  const { maxConnectionsPerAddress } = settingsFrom(serverOptions, options)
+  const { maxConnectionsPerAddress, mqttMaxPacketBytes } = settingsFrom(serverOptions, options)
   const admission = {
     ...defaultAdmissionLimits,
     unauthenticated: unauthenticatedLimit(),
@@ -47,6 +47,7 @@ export async function listen(
         port: listenPort,
         secondPort: options.mqttPort,
         plainMqttPort: options.mqttPlain === true ? options.mqttPort : undefined,
+        mqttMaxPacketBytes,
         advertisedPort: options.advertisedPort,
         host: bindHost,
         tls,

@@ -1,4 +1,5 @@
 /** The cluster-wide options for MQTT clients. */
+import { maxMqttPacketBytes } from '@jwp/protocol/internal'
 import { defineOptions, duration, size, toggle } from '@jwp/protocol/options'
 import { groups } from './groups.js'
 
@@ -7,10 +8,10 @@ export const mqttOptions = defineOptions({
     flag: 'mqtt-max-packet',
     kind: size,
     default: 2_097_152,
-    max: 2_097_152,
+    max: maxMqttPacketBytes,
     env: 'JWP_MQTT_MAX_PACKET',
     group: groups.clients,
-    help: 'Largest MQTT packet that a client may send; a binary payload fits in the log only up to 1.5 MB',
+    help: 'Largest MQTT packet that a client may send',
     raise: 'more memory per connection',
     lower: 'clients with larger packets are disconnected',
   },

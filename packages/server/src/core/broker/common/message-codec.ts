@@ -11,6 +11,7 @@ import type {
 import {
   deadLetterIn,
   decodeProperties,
+  maxStoredBytes,
   metaOfDeadLetter,
   pooledBytes,
   withMeta,
@@ -84,6 +85,13 @@ export class MessageCodec {
   /** Builds the body for a binary payload, possibly in a pooled buffer. Returns undefined if it is too large. */
   buildRaw(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
     return writeRecord(payload, meta, this.#suffixOf(user), this.platform, pooledBytes)
+  }
+
+  /** Like `buildRaw`, for a payload that is too large for it. Such a body needs feature level 7. */
+  buildLarge(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
+    // Leave room for the details of a dead letter.
+    const maxBytes = maxStoredBytes - 65_536
+    return writeRecord(payload, meta, this.#suffixOf(user), this.platform, pooledBytes, maxBytes)
   }
 
   /** Like `build`, but adds `meta` if given. Returns undefined if the result is too large. */

@@ -290,10 +290,12 @@ export class Archiver implements LogProjection {
     for (const whole of this.needs.log.mixedRunsBetween(from + 1, to))
       for (let k = 0; k < whole.count;) {
         const isMixed = whole.columns !== undefined
-        const last = isMixed ? Math.min(whole.count, k + maxBatchRuns - runs) : 1
+        // A batch is copied in one frame, so it must not take a long run whole.
+        const fitting = whole.endWithin(k, maxBatchBytes)
+        const last = isMixed ? Math.min(fitting, k + maxBatchRuns - runs) : k + 1
         let end = k
         while (end < last && topics.size < maxBatchTopics) topics.add(topicAt(whole, end++))
-        const run = isMixed ? whole.slice(k, end) : whole
+        const run = whole.slice(k, isMixed ? end : fitting)
         fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
         if (run.kind === 'activity') {
           slices.push({ run, index: index + 1 })

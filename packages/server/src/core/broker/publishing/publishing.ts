@@ -186,10 +186,23 @@ export class Publishing {
     if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
     const meta = this.#metaOf(member, message, replyAddress)
     const body = isRaw
-      ? codec.buildRaw(member, payload, meta ?? {})
+      ? (codec.buildRaw(member, payload, meta ?? {}) ?? this.#buildLarge(member, payload, meta ?? {}))
       : codec.buildWithMeta(member, payload, meta)
-    if (body === undefined) throw new RefusedMessage('the payload is too large to store', 'malformed')
+    if (body === undefined)
+      throw new RefusedMessage(`a payload of ${payload.length} bytes is too large to store`, 'malformed')
     return { body, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
+  }
+
+  /**
+   * Builds a body that is longer than a line. A server below feature level 7 would reject the snapshots that hold it.
+   * @throws RefusedMessage
+   */
+  #buildLarge(member: Member, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
+    const { codec, levelGate } = this.needs
+    const whyNot = levelGate.open(levelSeven)
+    if (whyNot === undefined) return codec.buildLarge(member, payload, meta)
+    const info = `a payload of ${payload.length} bytes is too large to store: ${whyNot}`
+    throw new RefusedMessage(info, 'malformed')
   }
 
   /** The MQTT 5 response topic and correlation data that let an MQTT responder answer a JWP client's request. */

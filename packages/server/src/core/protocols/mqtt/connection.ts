@@ -554,7 +554,8 @@ export class Connection {
     // subscribes.
     const isNamed = subscriptions.noLocal > 0 || this.#connect!.isBridge === true
     const rejection = this.#receiving!.publish(packet, isNamed)
-    if (rejection !== undefined) this.drops.add(this.connecting!, 'a message', packet.topic, rejection)
+    if (rejection?.endsConnection === true) this.close(rejection)
+    else if (rejection !== undefined) this.drops.add(this.connecting!, 'a message', packet.topic, rejection)
   }
 
   #disconnect({ reason, sessionExpirySeconds }: Extract<ClientPacket, { type: 'disconnect' }>): void {

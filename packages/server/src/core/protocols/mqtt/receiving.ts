@@ -54,11 +54,7 @@ export function submit<Result extends object>(
     return use({ payload, isRaw: true, topic, isRetained, meta })
   } catch (error) {
     if (!(error instanceof RefusedMessage)) throw error
-    if (error.reason !== 'malformed') return { reason: reasonFor(error.reason), info: error.message }
-    return {
-      reason: reasons.quotaExceeded,
-      info: `a payload of ${payload.length} bytes is too large to store`,
-    }
+    return { reason: reasonFor(error.reason), info: error.message }
   }
 }
 
@@ -121,8 +117,12 @@ export class Receiving {
       publishing.publishEvenIfFull(this.client, message, onUnretained),
     )
     if ('reason' in pending) {
+      const isTooLarge = pending.reason === reasons.tooLarge
+      // The cluster takes a large message once its feature level allows that, so the client should keep it.
+      if (isTooLarge && qos > 0 && this.version !== 5) return { ...pending, endsConnection: true }
       // Version 3.1.1 gets a plain acknowledgement, since closing would make it resend for ever.
-      if (qos > 0) this.replies.push([{ type, id, reason: pending.reason }, noWait])
+      const reason = isTooLarge ? reasons.quotaExceeded : pending.reason
+      if (qos > 0) this.replies.push([{ type, id, reason }, noWait])
       return pending
     }
     this.published = pending

@@ -10,6 +10,8 @@ export interface Rejection {
   readonly info: string
   /** For a message: it was published, but could not be retained. */
   readonly isDelivered?: boolean
+  /** For a message: it is refused by closing the connection. */
+  readonly endsConnection?: boolean
   /** For a connection: why it ends, if the reason code is ambiguous. */
   readonly cause?: DisconnectReason
 }

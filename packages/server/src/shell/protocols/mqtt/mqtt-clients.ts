@@ -59,8 +59,7 @@ export class MqttClients {
     // input handling would never resume.
     connection.onClosed = (isReset) =>
       connection.blocked ? onClosed!(isReset) : input.ended(() => onClosed!(isReset))
-    connection.onGarbled = () =>
-      this.handle({ type: 'client-garbled', client, info: 'an invalid WebSocket frame' })
+    connection.onGarbled = (info) => this.handle({ type: 'client-garbled', client, info })
   }
 
   send({ client, packets }: ServerEffectOf<'mqtt-send'>): void {

@@ -122,7 +122,8 @@ export class RemoteReads {
   advance(): void {
     const { time, sources } = this.needs
     for (const read of this.#answered) {
-      if (read.untilMs > time.nowMs && this.#answeredBytes <= maxBytes) break
+      // A single answer may exceed the limit, since it holds at least one message.
+      if (read.untilMs > time.nowMs && (this.#answeredBytes <= maxBytes || this.#answered.size === 1)) break
       this.#drop(read)
     }
     for (const read of this.#queued) {
