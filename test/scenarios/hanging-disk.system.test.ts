@@ -1,8 +1,9 @@
-/** A root whose disk hangs steps down, says so, and serves again when the disk recovers. */
+/** A server whose disk hangs hands its work to one whose disk works, says so, and serves again when it recovers. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '@jwp/transport'
+import { eventually, until } from '@jwp/transport'
 import test from 'ava'
+import { connectAsync } from 'mqtt'
 import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 
@@ -46,3 +47,47 @@ for (const mode of [[], ['--strict']])
       await workload.assertDelivery()
     },
   )
+
+test.serial(
+  'a device stays through a pause of all disks, and leaves if only its own server has one',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    const hangFile = (letter: string): string => join(cluster.folder, `hang-${letter}`)
+    const start = (letter: string, parent: string | undefined, timeout: string) =>
+      cluster.startServer(
+        letter,
+        parent,
+        ['--data', join(cluster.folder, letter), '--disk-timeout', timeout],
+        {
+          environment: { NODE_OPTIONS: `--import=${preload}`, CHAOS_DISK_DELAY_FILE: hangFile(letter) },
+        },
+      )
+    const untilStalled = (letter: string, value: number) =>
+      eventually(`jwp_disk_stalled is ${value} at ${letter}`, async () => {
+        return (await cluster.metrics(letter))['jwp_disk_stalled'] === value
+      })
+    await cluster.startClock()
+    // With the shorter timeout, a counts as recovered while b does not yet.
+    await start('a', undefined, '2s')
+    const b = await start('b', 'a', '6s')
+    const device = await connectAsync(`mqtt://localhost:${b.port}`)
+    let disconnects = 0
+    device.on('close', () => disconnects++)
+    const publishing = setInterval(() => device.publish('readings', '21'), 100)
+    t.teardown(() => {
+      clearInterval(publishing)
+      device.end(true)
+    })
+
+    for (const letter of ['a', 'b']) writeFileSync(hangFile(letter), 'Infinity')
+    for (const letter of ['a', 'b']) await untilStalled(letter, 1)
+    for (const letter of ['b', 'a']) rmSync(hangFile(letter))
+    for (const letter of ['a', 'b']) await untilStalled(letter, 0)
+    await device.publishAsync('readings', '22', { qos: 1 })
+    t.is(disconnects, 0)
+
+    writeFileSync(hangFile('b'), 'Infinity')
+    await until(() => disconnects > 0)
+    rmSync(hangFile('b'))
+  },
+)

@@ -433,6 +433,8 @@ export type ServerMessage =
       readonly count: number
       /** The sender is full, so any server with spare capacity should accept, whatever its own load. */
       readonly full?: boolean
+      /** The sender's disk has stalled, so accept only after completing a write. Older releases ignore this. */
+      readonly diskStalled?: boolean
     }
   /** The answer to OFFER: send `count` clients within two seconds. `clients` is the sender's load including them. */
   | { readonly type: 'OFFER_RESULT'; readonly count: number; readonly clients: number }

@@ -326,7 +326,7 @@ const checks: Checks = {
     levels,
     origin,
   }),
-  OFFER: record({ secret, clients: count, count, full: maybe(flag) }),
+  OFFER: record({ secret, clients: count, count, full: maybe(flag), diskStalled: maybe(flag) }),
   OFFER_RESULT: record({ count, clients: count }),
   STATUS: record({ secret }),
   STATUS_RESULT: record({ status }),

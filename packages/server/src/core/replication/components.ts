@@ -365,7 +365,7 @@ export function createJoining(
   { position, otherClusters, inSync }: PeerTracking,
   { topology, truncation }: Sequencing,
   { downlink, snapshotInstall, quarantine }: LogTransfer,
-  { membership }: Lifecycle,
+  { membership, diskWatch }: Lifecycle,
   { search, merging }: Discovery,
 ) {
   const joinRequests: JoinRequests = new JoinRequests({
@@ -385,7 +385,15 @@ export function createJoining(
     joinRequests,
     onMergeLost: (link) => merging.lost(link),
   })
-  const childHandover = new ChildHandover({ ...parts, inSync, membership, merging, truncation, attachment })
+  const childHandover = new ChildHandover({
+    ...parts,
+    inSync,
+    membership,
+    diskWatch,
+    merging,
+    truncation,
+    attachment,
+  })
   return { joinRequests, attachment, childHandover }
 }
 

@@ -68,6 +68,7 @@ const servicesOf = (components: Components) => ({
   uplink: components.uplink,
   ownEntries: components.ownEntries,
   persistence: components.persistence,
+  diskWatch: components.diskWatch,
   levelGate: components.levelGate,
   restoration: components.restoration,
   liveness: components.liveness,

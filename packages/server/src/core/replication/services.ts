@@ -14,6 +14,7 @@ import type { StabilityDemand } from './log/stability-demand.js'
 import type { StableIndex } from './log/stable-index.js'
 import type { Uplink } from './log/uplink.js'
 import type { WallClock } from './log/wall-clock.js'
+import type { DiskWatch } from './storage/disk-watch.js'
 import type { Persistence } from './storage/persistence.js'
 import type { StrictMode } from './strict/strict-mode.js'
 import type { AloneCheck } from './tree/alone-check.js'
@@ -93,7 +94,8 @@ export interface WriteServices {
   readonly uplink: Pick<Uplink, 'awaitHeld' | 'publish'>
   readonly queue: Pick<OutboundQueue, 'all' | 'bytes' | 'has' | 'replace' | 'size'>
   readonly demand: Pick<StabilityDemand, 'ask'>
-  readonly persistence: Pick<Persistence, 'isBehind'>
+  readonly persistence: Pick<Persistence, 'isBehind' | 'probe'>
+  readonly diskWatch: Pick<DiskWatch, 'callsForHandover' | 'isSlow'>
 }
 
 /** This server's position in the tree, and its links. */

@@ -19,6 +19,7 @@ import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
 import { DurableDelivery } from './durable-delivery.js'
 import { DeliveryOrder } from './delivery-order.js'
+import { DiskMoves } from './disk-moves.js'
 import { EventStreams } from './event-streams.js'
 import { ExpiredSessions } from './expired-sessions.js'
 import { FairOffers } from './fair-offers.js'
@@ -241,6 +242,7 @@ export class Judge {
     this.#queries,
     this.#liveness,
     new FairOffers(this.#run),
+    new DiskMoves(this.#run),
     new GrowthBounds(this.#run),
     new PeerTimeouts(this.#run),
     new TreeShape(this.#run),

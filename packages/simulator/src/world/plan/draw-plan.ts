@@ -41,6 +41,7 @@ import { withLateAcknowledgements, withMqtt, withSmallBacklogs } from './with-mq
 import { withServerOutage } from './with-mqtt-outages.js'
 import { withQuotas } from './with-quotas.js'
 import { withOccupants } from './with-occupants.js'
+import { withStoragePauses } from './with-storage-pauses.js'
 import { withStrict } from './with-strict.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
@@ -63,7 +64,7 @@ const ackLevels: readonly AckLevel[] = ['held', 'logged', 'everywhere']
 const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
-  if (families.includes('outages')) return drawOutages(seed, families.includes('strict'))
+  if (families.includes('outages')) return withStoragePauses(drawOutages(seed, families.includes('strict')))
   const plan = withWatcher(drawInAnyMode(seed, families))
   return families.includes('strict') ? withStrict(plan) : plan
 }

@@ -53,6 +53,7 @@ export class Disk {
   #isFull = false
   /** While the disk hangs: the writes that would have completed, in order. */
   #blocked: (() => void)[] | undefined
+  #hungSinceMs = 0
 
   constructor(queue: EventQueue, random: Random, pace: DiskPace) {
     this.#queue = queue
@@ -69,8 +70,14 @@ export class Disk {
     return this.#blocked !== undefined
   }
 
+  /** When the current hang began, if there is one. */
+  get hungSinceMs(): number | undefined {
+    return this.isHung ? this.#hungSinceMs : undefined
+  }
+
   /** No write completes until `resume`, or until the process ends. */
   hang(): void {
+    if (!this.isHung) this.#hungSinceMs = this.#queue.nowMs
     this.#blocked ??= []
   }
 

@@ -75,6 +75,22 @@ export const livenessMutants: readonly Mutant[] = [
     in: 'outages',
   },
   {
+    title: 'a server whose disk works again still sends its clients away',
+    file: `${folder}/storage/disk-watch.js`,
+    from: 'this.needs.role.isDiskStalled && this.isSlow',
+    to: 'this.needs.role.isDiskStalled',
+    in: 'outages',
+    breaks: 'clients move only from a slow disk to a fast one',
+  },
+  {
+    title: 'a server takes the clients of a stalled disk without testing its own',
+    file: 'server/dist/core/broker/placement/balance.js',
+    from: 'offer.diskStalled !== true',
+    to: 'true',
+    in: 'outages',
+    breaks: 'clients move only from a slow disk to a fast one',
+  },
+  {
     title: 'a starting server waits for its paused parent although others would accept it',
     file: `${folder}/tree/named-parent.js`,
     from: 'Math.max(windowEndsMs, sinceMs + this.needs.options.timing.rememberedAfterMs)',

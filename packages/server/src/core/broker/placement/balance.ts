@@ -101,9 +101,23 @@ export class Balance implements LinkOwner {
   }
 
   /** Another server offers some of its clients. */
-  offered(link: LinkId, { clients, count, full = false }: ServerMessageOf<'OFFER'>): void {
-    const { loads, role, links, options, capacity } = this.needs
-    const mayCome = (options.balance !== false || full) && !role.isOrphan && !role.isDraining && loads.isReady
+  offered(link: LinkId, offer: ServerMessageOf<'OFFER'>): void {
+    const { persistence, links } = this.needs
+    if (offer.diskStalled !== true || !this.#takesClients) return this.#answer(link, offer)
+    // If the storage is shared, this disk may hang too, without having timed out or even been written to.
+    persistence.probe(() => {
+      if (links.get(link) !== undefined) this.#answer(link, offer)
+    })
+  }
+
+  get #takesClients(): boolean {
+    const { loads, role, diskWatch } = this.needs
+    return !role.isOrphan && !role.isLeaving && !role.isDraining && !diskWatch.isSlow && loads.isReady
+  }
+
+  #answer(link: LinkId, { clients, count, full = false }: ServerMessageOf<'OFFER'>): void {
+    const { loads, links, options, capacity } = this.needs
+    const mayCome = (options.balance !== false || full) && this.#takesClients
     // Half-closed clients still hold their slots.
     const free = (capacity.limit ?? Infinity) - capacity.count - this.#expected.count
     const room = Math.min(free, maxReserved - this.#expected.count)

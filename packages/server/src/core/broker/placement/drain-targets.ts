@@ -53,11 +53,16 @@ export class DrainTargets implements LinkOwner {
   #share = 0
   #askedMs = 0
   #untilMs: number | undefined
+  /** The servers must complete a write before they answer. */
+  #isForDisk = false
 
   constructor(private readonly needs: DrainTargetsNeeds) {}
 
-  /** @param clients how many need a slot */
-  ask(clients: number): void {
+  /**
+   * @param clients how many need a slot
+   * @param isForDisk they move only because this server's disk has stalled
+   */
+  ask(clients: number, isForDisk = false): void {
     const { loads, serverList, links, time, timers, options, self, role } = this.needs
     this.end()
     // Assume that only the servers that accepted clients last time will accept again.
@@ -66,6 +71,7 @@ export class DrainTargets implements LinkOwner {
     this.#untilMs = undefined
     this.#askedMs = time.nowMs
     this.#clients = clients
+    this.#isForDisk = isForDisk
     const known = new Map<string, Address>()
     for (const address of [...loads.known().map((load) => load.address), ...serverList.addresses()])
       if (known.size < maxAsked && endpointKey(address) !== endpointKey(self.address))
@@ -91,6 +97,7 @@ export class DrainTargets implements LinkOwner {
       clients: this.#clients,
       count: this.#share,
       full: true,
+      ...(this.#isForDisk && { diskStalled: true }),
     })
   }
 
@@ -114,7 +121,7 @@ export class DrainTargets implements LinkOwner {
 
   /** All servers have answered or timed out. */
   get isKnown(): boolean {
-    return this.#exchanges.size === 0 || this.#untilMs === undefined || this.needs.time.nowMs >= this.#untilMs
+    return this.needs.time.nowMs >= (this.nextDeadlineMs() ?? -Infinity)
   }
 
   /** This process has stalled since it asked, so servers that answered may be gone. */
@@ -126,7 +133,11 @@ export class DrainTargets implements LinkOwner {
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#exchanges.size === 0 ? undefined : this.#untilMs
+    if (this.#exchanges.size === 0 || this.#untilMs === undefined) return undefined
+    // A write may take half of the disk timeout without being slow. Do not wait that long once there are slots, whose
+    // reservations would expire.
+    const waitsForDisks = this.#isForDisk && !this.#asked.some(({ slots = 0 }) => slots > 0)
+    return this.#untilMs + (waitsForDisks ? Math.ceil(this.needs.options.timing.diskTimeoutMs! / 2) : 0)
   }
 
   /** Cancels unanswered requests. */

@@ -1,8 +1,8 @@
 /**
  * Drains a server so that it can be stopped without disruption. It stays in the tree, redirects its clients to reserved
  * slots, and hands off its children. New clients are served until they can be moved, so the last server keeps working
- * even when drained. A server whose disk has stalled drains without a request. In strict mode, a drain is done only
- * while the other servers can commit without this one.
+ * even when drained. A server whose disk has stalled drains without a request, but only while that disk is slow. In
+ * strict mode, a drain is done only while the other servers can commit without this one.
  */
 import { earliest } from '../../base/earliest.js'
 import type { ClientState } from '../common/client-state.js'
@@ -36,6 +36,8 @@ export interface DrainProgress {
 const maxPerRound = 500
 /** Pause between rounds. */
 const pauseMs = 200
+/** An older promise of slots says too little about the other server's disk and capacity. */
+const spareForMs = 1_000
 /** Strict mode: the pause between checks while the cluster needs this server, and while it does not. */
 const recheckMs = { needed: 500, spare: 2_000 }
 const unchecked = 'checking that the other servers can commit without it'
@@ -47,7 +49,9 @@ export class Draining {
   #isDone = false
   /** Why the last round moved no client. */
   #whyBlocked: string | undefined
+  /** The slots of the last round that no redirected client has taken. */
   #spareSlots = 0
+  #spareUntilMs = 0
   /** Counts cancellations of the drain, which also cancel drain requests that are still being checked. */
   #undos = 0
   /** Strict mode: the latest check of whether the cluster needs this server. `nextMs` is absent while it runs. */
@@ -91,7 +95,7 @@ export class Draining {
   advance(): void {
     const { role, childHandover } = this.needs
     if (role.isLeaving) return
-    if (!role.isDraining) return this.#stopAsking()
+    if (!this.#isMoving) return this.#stopAsking()
     childHandover.advance()
     this.#checkIfDue()
     if (role.isOrphan) return this.#stopAsking()
@@ -99,12 +103,16 @@ export class Draining {
     else this.#startRound()
   }
 
+  get #isMoving(): boolean {
+    return this.needs.role.isDrainRequested || this.needs.diskWatch.callsForHandover
+  }
+
   /**
    * How many clients that cannot be redirected may be disconnected. Without capacity elsewhere they would only come
    * back, and each disconnect would publish a will.
    */
   takeSpareSlots(): number {
-    const slots = this.needs.role.isDraining ? this.#spareSlots : 0
+    const slots = this.#isMoving && this.needs.time.nowMs <= this.#spareUntilMs ? this.#spareSlots : 0
     this.#spareSlots = 0
     return slots
   }
@@ -116,7 +124,7 @@ export class Draining {
 
   nextDeadlineMs(): number | undefined {
     const { role } = this.needs
-    if (!role.isDraining || role.isLeaving || role.isOrphan) return undefined
+    if (!this.#isMoving || role.isLeaving || role.isOrphan) return undefined
     return earliest(this.#roundDeadlineMs(), this.#check?.nextMs)
   }
 
@@ -198,16 +206,17 @@ export class Draining {
 
   /** Starts a round: requests slots for the clients that can move. */
   #startRound(): void {
-    const { time, sessions, movable, drainTargets, outbox } = this.needs
+    const { time, sessions, movable, drainTargets, outbox, role } = this.needs
     if (sessions.count > 0 && time.nowMs < this.#nextRoundMs) return
     this.#nextRoundMs = time.nowMs + pauseMs
     const members = this.#members()
     this.#noteDone(this.progress.isDone)
-    for (const client of members)
-      if (movable.isIdlePublisher(client)) sessions.close(client, { reason: 'server-shutdown' })
-    const wanted = this.#ready().length + members.filter(({ id }) => outbox.adapter?.owns(id)).length
+    if (role.isDrainRequested) this.#closeIdlePublishers()
+    const needsSlot = (client: ClientState): boolean =>
+      outbox.adapter?.owns(client.id) === true || (!role.isDrainRequested && movable.isIdlePublisher(client))
+    const wanted = this.#ready().length + members.filter(needsSlot).length
     if (wanted > 0) {
-      drainTargets.ask(Math.min(wanted, maxPerRound))
+      drainTargets.ask(Math.min(wanted, maxPerRound), !role.isDrainRequested)
       this.#isAsking = true
       this.#redirectClients()
     } else if (members.length > 0) this.#whyBlocked = 'the remaining clients are not reading'
@@ -229,6 +238,14 @@ export class Draining {
     const moving = this.#ready().slice(0, slots.length)
     for (const [at, client] of moving.entries()) redirect(this.needs, client, slots[at]!)
     this.#spareSlots = slots.length - moving.length
+    this.#spareUntilMs = time.nowMs + spareForMs
+    if (slots.length > 0) this.#closeIdlePublishers()
+  }
+
+  #closeIdlePublishers(): void {
+    const { movable, sessions } = this.needs
+    for (const client of this.#members())
+      if (movable.isIdlePublisher(client)) sessions.close(client, { reason: 'server-shutdown' })
   }
 
   /**

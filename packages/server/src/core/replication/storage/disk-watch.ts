@@ -1,6 +1,7 @@
 /**
- * Detects a disk that hangs. Such a server still sends heartbeats, so no neighbour would notice. It drains itself until
- * the disk works again. It does not exit, because a fault of shared storage would then stop every server.
+ * Detects a disk that hangs. Such a server still sends heartbeats, so no neighbour would notice. It takes no clients or
+ * children until the disk has recovered, and hands over its own while the disk is slow. It does not exit, because a
+ * fault of shared storage would then stop every server.
  */
 import type { LogParts } from '../log/parts.js'
 
@@ -27,6 +28,19 @@ export class DiskWatch {
   #recoversAtMs = 0
 
   constructor(private readonly needs: DiskWatchNeeds) {}
+
+  /** The disk is slow now: it has completed no write for half of the timeout. */
+  get isSlow(): boolean {
+    return this.#wait.sinceMs === this.needs.persistence.waitingSinceMs && this.#wait.steps >= steps / 2
+  }
+
+  /**
+   * Whether the disk is a reason to hand over clients, children and the root role. One that has stalled and works again
+   * is not: after a pause of shared storage, the other disks are no better.
+   */
+  get callsForHandover(): boolean {
+    return this.needs.role.isDiskStalled && this.isSlow
+  }
 
   tick(): void {
     const { time, persistence, role } = this.needs

@@ -71,6 +71,7 @@ export class Persistence implements LogFollower {
   #lastChangeMs = 0
   #progressMs = 0
   #failure: string | undefined
+  #isProbing = false
 
   /** The disk's log ends here, once everything in flight is written. */
   #end: LogIndex = 0
@@ -181,6 +182,12 @@ export class Persistence implements LogFollower {
     if (!this.isOn || !this.#hasChanged()) return this.onceStored(callback)
     this.#dueMs = earliest(this.#dueMs, this.needs.time.nowMs + receiptMs)
     this.#waiting.push({ number: this.#number + 1, callback })
+  }
+
+  /** Like `onceStored`, but writes even if nothing has changed, to find out whether an idle disk works. */
+  probe(callback: () => void): void {
+    this.#isProbing = true
+    this.onceStored(callback)
   }
 
   /** The log was truncated, so the stored entries after `end` are invalid. */
@@ -334,7 +341,7 @@ export class Persistence implements LogFollower {
     const from = Math.max(this.#end, log.base) + 1
     if (log.last >= from) change.append = { from, runs: [...log.mixedRunsBetween(from, log.last)] }
     if (this.#drop !== undefined) change.drop = this.#drop
-    if (terms.highest > this.#highestEpochNumber) change.highestEpochNumber = terms.highest
+    if (terms.highest > this.#highestEpochNumber || this.#isProbing) change.highestEpochNumber = terms.highest
     if (this.strict !== this.#storedStrict) change.strict = this.#storedStrict = this.strict!
     if (host.cursors.hasChanged) change.cursors = host.cursors.takeChanges()
     const commit = committed.index
@@ -345,7 +352,7 @@ export class Persistence implements LogFollower {
       change.oldestLevel = this.#oldestLevel = oldest
     if (Object.keys(change).length === 0) return undefined
     this.#restart = undefined
-    this.#isTruncated = false
+    this.#isTruncated = this.#isProbing = false
     this.#drop = undefined
     this.#end = log.last
     this.#highestEpochNumber = terms.highest

@@ -22,6 +22,7 @@ export class Availability {
   #lostHeardMs: number | undefined
   /** This server has reached another since commits stalled, so there may soon be a new root. */
   #hasReachedServer = false
+  #hadAllMembers = false
   readonly #reported = new Set<string>()
 
   constructor(private readonly needs: TreeParts) {}
@@ -40,8 +41,12 @@ export class Availability {
     this.#set(service, why)
   }
 
-  /** Updates the service state of a root or an orphan. @param why why it cannot commit, or undefined if it can */
-  review(why: string | undefined): void {
+  /**
+   * Updates the service state of a root or an orphan.
+   * @param why why it cannot commit, or undefined if it can
+   * @param hasAllMembers this root waits only for the disks of its children, so no other server can do better
+   */
+  review(why: string | undefined, hasAllMembers: boolean): void {
     const { time, options, timers, children } = this.needs
     const { silenceLimitMs, heartbeatEveryMs } = options.timing
     const sinceMs = this.#lostHeardMs ?? time.nowMs
@@ -52,18 +57,24 @@ export class Availability {
       // trips to replace it before refusing logins.
       const leastMs = time.nowMs + Math.max(heartbeatEveryMs, timers.pollMinMs())
       this.#pausesAtMs = Math.max(sinceMs + silenceLimitMs, leastMs)
-      this.#hasReachedServer = false
+      this.#hasReachedServer = this.#hadAllMembers = false
     }
+    // A wait for disks does not use up the grace period.
+    if (this.#hadAllMembers) this.#pausesAtMs = Math.max(this.#pausesAtMs, time.nowMs)
+    this.#hadAllMembers = hasAllMembers
+    this.#hasReachedServer ||= hasAllMembers
     // If a new root may soon be elected, keep clients connected for a grace period. Replacing a silent root takes two
     // rounds of polling, which does not justify disconnecting them all.
     this.#endsAtMs = this.#pausesAtMs + (this.#hasReachedServer || children.count > 0 ? timers.graceMs() : 0)
+    if (hasAllMembers) this.#endsAtMs = Infinity
     if (time.nowMs < this.#pausesAtMs) return
     this.#set(this.service === 'off' || time.nowMs >= this.#endsAtMs ? 'off' : 'paused', why)
   }
 
   nextDeadlineMs(): number | undefined {
     if (this.#pausesAtMs === undefined) return undefined
-    if (this.service !== 'off') return this.service === 'on' ? this.#pausesAtMs : this.#endsAtMs
+    if (this.service === 'on') return this.#pausesAtMs
+    if (this.service === 'paused') return this.#hadAllMembers ? undefined : this.#endsAtMs
     return this.#reported.size === 0 ? this.#pausesAtMs : undefined
   }
 

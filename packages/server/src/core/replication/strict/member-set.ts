@@ -65,6 +65,14 @@ export class MemberSet {
     return this.awaited.filter((member) => !this.needs.inSync.isPrompt(member))
   }
 
+  /** Whether there are enough members, and all are this root's children, however slow. None of them can replace it. */
+  get areAllAttached(): boolean {
+    const { children, minInSync } = this.needs
+    const isChild = (member: MemberId): boolean =>
+      [...children.all()].some((child) => child.member === member)
+    return this.#record.members.length >= minInSync && this.awaited.every(isChild)
+  }
+
   get hasFreeSlot(): boolean {
     const { children, options, role } = this.needs
     return children.takenSlots < options.limits.maxChildren && !role.isDraining

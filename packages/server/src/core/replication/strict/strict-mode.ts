@@ -209,7 +209,8 @@ export class StrictMode implements TreeListener {
     const { role, announce, children, outbox } = this.needs
     if (role.parentLink !== undefined) return
     if (role.isRoot) this.#reviewAsRoot()
-    this.availability.review(role.isRoot ? this.#whyStalled : this.takeover.whyWaiting)
+    const why = role.isRoot ? this.#whyStalled : this.takeover.whyWaiting
+    this.availability.review(why, why !== undefined && role.isRoot && this.members.areAllAttached)
     const { standing } = this
     if (!isSame(standing, this.#announced)) announce()
     this.#announced = standing

@@ -8,6 +8,7 @@
  */
 import type { InSyncChildren } from '../log/in-sync-children.js'
 import type { Truncation } from '../log/truncation.js'
+import type { DiskWatch } from '../storage/disk-watch.js'
 import type { Attachment } from './attachment.js'
 import type { Child } from './child.js'
 import type { Deadpool } from './deadpool.js'
@@ -18,6 +19,7 @@ import type { LogParts } from '../log/parts.js'
 export interface ChildHandoverNeeds extends LogParts {
   readonly inSync: Pick<InSyncChildren, 'hasSuccessor' | 'hasSuccessorAt'>
   readonly membership: Pick<Membership, 'hasToldOfDraining'>
+  readonly diskWatch: Pick<DiskWatch, 'callsForHandover'>
   readonly merging: Pick<Merging, 'isMerging'>
   readonly truncation: Pick<Truncation, 'truncateTo'>
   readonly attachment: Pick<Attachment, 'steppedDown'>
@@ -44,10 +46,10 @@ export class ChildHandover {
    * state, so it waits for at most `leaveWaitMs`.
    */
   #stepDownSoon(): void {
-    const { time, options, log, commit, role, inSync, persistence } = this.needs
+    const { time, options, log, commit, diskWatch, inSync, persistence } = this.needs
     // A root with a stalled disk cannot commit, so do not wait for that. Step down once a successor has the whole log,
     // or has stored more of it than this server.
-    if (role.isDiskStalled) {
+    if (diskWatch.callsForHandover) {
       if (inSync.hasSuccessorAt(Math.min(log.last, persistence.storedIndex + 1))) this.stepDown()
       return
     }
