@@ -18,11 +18,13 @@ import { runQuotas } from './quotas.js'
 import { measureReconnect } from './reconnect.js'
 import { measureSilentCut } from './silent-cut.js'
 import { runSoak, soakUsage } from './soak/index.js'
+import { measureStorm } from './storm/index.js'
 import { drawSpreads, type Spread } from './spread.js'
 
 const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> = {
   healing: measureHealing,
   reconnect: measureReconnect,
+  storm: measureStorm,
   'silent-cut': measureSilentCut,
   clock: measureFailover,
   'live-page': measureLivePage,

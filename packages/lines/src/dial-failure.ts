@@ -11,6 +11,8 @@ export interface DialTarget {
   readonly from?: string | undefined
   /** TLS settings, or undefined for plain TCP. */
   readonly tls?: DialTls | undefined
+  /** With TLS: the application protocol to announce (ALPN). The peer need not select it. */
+  readonly protocol?: string | undefined
 }
 
 /** The local address and TLS settings that a process uses for all outgoing connections. */

@@ -17,7 +17,7 @@ export interface SocketOutcome {
 
 /** Neither outcome is called after `cancel`, nor before this function has returned. */
 export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel(): void } {
-  const { port, from, tls } = target
+  const { port, from, tls, protocol } = target
   const host = target.host.replace(/^\[(.*)\]$/, '$1')
   const local = from === undefined ? {} : { localAddress: from }
   let isOver = false
@@ -39,6 +39,7 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
       socket,
       host,
       ...tlsOptionsOf(tls!),
+      ...(protocol !== undefined && { ALPNProtocols: [protocol] }),
       // SNI does not allow IP addresses, and Node warns about them.
       servername: isIP(host) === 0 ? host : '',
     })

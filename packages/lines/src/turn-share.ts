@@ -34,6 +34,7 @@ export class TurnShare {
   /** Readers that have used up a slice in this turn, so that a further chunk does not give them a new one. */
   readonly #served = new Set<TurnReader>()
   #endIsQueued = false
+  #isHeld = false
 
   constructor({ turnMs = 8, readerMs = 1, readerPieces = 256 }: TurnLimits = {}) {
     this.#turnMs = turnMs
@@ -45,8 +46,18 @@ export class TurnShare {
   serve(reader: TurnReader): void {
     if (this.#behind.has(reader)) return
     this.#queueEnd()
-    if (this.#usedMs >= this.#turnMs || this.#served.has(reader)) this.#behind.add(reader)
+    if (this.#isHeld || this.#usedMs >= this.#turnMs || this.#served.has(reader)) this.#behind.add(reader)
     else this.#serveOne(reader)
+  }
+
+  /** Serves no reader until `release`. */
+  hold(): void {
+    this.#isHeld = true
+  }
+
+  release(): void {
+    this.#isHeld = false
+    this.#serveBehind()
   }
 
   /** Removes a closed reader. */
@@ -81,6 +92,10 @@ export class TurnShare {
     this.#endIsQueued = false
     this.#usedMs = 0
     this.#served.clear()
+    if (!this.#isHeld) this.#serveBehind()
+  }
+
+  #serveBehind(): void {
     // Half the budget is reserved for readers with little input, so that they need not wait behind a flood.
     for (const reader of this.#behind) {
       if (this.#usedMs >= this.#turnMs / 2) break

@@ -53,6 +53,12 @@ const silent: PollAnswer = { is: 'silent' }
 const worseOrphan: PollAnswer = { is: 'orphan', position: worse }
 const betterOrphan: PollAnswer = { is: 'orphan', position: better }
 
+/** A restarted server's connection to c is established, but c has not begun the handshake. */
+const queued = (ageMs: number, isConnected = true): ElectionFacts => {
+  const candidates = [{ ...candidate('c', { is: 'dialling' }), isConnected }]
+  return facts({}, { candidates, wasHeir: false, pathKeys: [], heirKeys: [], ageMs })
+}
+
 const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[] = [
   [
     'a successor of the root takes over at once if all other successors are dead or rank lower',
@@ -114,6 +120,13 @@ const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[]
   [
     'an orphan takes over after three grace periods',
     facts({ c: silent }, { wasHeir: false, ageMs: 6_001 }),
+    'take-over',
+  ],
+  ['a restarted server waits for a server that has queued its connection', queued(5_999), 'wait'],
+  ['a restarted server waits three grace periods for a queued connection', queued(6_001), 'take-over'],
+  [
+    'a restarted server waits one grace period for a host that does not answer',
+    queued(2_001, false),
     'take-over',
   ],
   [

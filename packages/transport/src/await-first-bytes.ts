@@ -10,7 +10,7 @@ import type { Dialect } from './first-bytes.js'
 export function awaitFirstBytes<Detected extends string>(
   socket: Socket,
   detect: (first: Buffer) => Detected | Dialect | undefined,
-  onDetected: (detected: Detected | Dialect) => void,
+  onDetected: (detected: Detected | Dialect, first: Buffer) => void,
 ): void {
   // Buffer the bytes here until they are conclusive. Unshifting them earlier would retrigger this listener endlessly.
   let first: Buffer = Buffer.alloc(0)
@@ -24,7 +24,7 @@ export function awaitFirstBytes<Detected extends string>(
     }
     socket.off('readable', onReadable)
     socket.unshift(first)
-    onDetected(detected)
+    onDetected(detected, first)
   }
   socket.on('readable', onReadable)
 }

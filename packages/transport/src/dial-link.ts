@@ -12,6 +12,7 @@ import {
   type DialAttempt,
   type DialTarget,
 } from '@jwp/lines'
+import { linkProtocol } from './handshake-queue.js'
 import type { DialOutcome, LinkLimits } from './link.js'
 import { DialledPeer } from './net-ipc-peer.js'
 import { defaultLinkLimits, NetLink } from './net-link.js'
@@ -51,7 +52,8 @@ class LinkAttempt {
     this.#target = target
     this.#outcome = outcome
     this.#limits = limits
-    this.#opening = openSocket(target, {
+    const announced = { ...target, protocol: linkProtocol }
+    this.#opening = openSocket(announced, {
       onConnected: () => {
         outcome.onConnected?.()
       },

@@ -14,9 +14,19 @@ const lingerMs = 2_000
 const lineFeed = 0x0a
 const carriageReturn = 0x0d
 
+const healthCheck = /^(GET|HEAD) \/(healthz|livez)[ ?]/
+
+export interface HttpGateNeeds {
+  readonly turns: TurnShare
+  /** Health checks have a time budget of their own, so that they do not wait behind clients. */
+  readonly healthTurns: TurnShare
+  readonly onHealthCheck: () => void
+  readonly reportError: (error: unknown) => void
+}
+
 export class HttpGate extends Duplex implements TurnReader {
   readonly #socket: Socket
-  readonly #turns: TurnShare
+  readonly #needs: HttpGateNeeds
   readonly reportError: (error: unknown) => void
   /** Received chunks not yet passed to the HTTP server. */
   #waiting: Buffer[] = []
@@ -49,11 +59,11 @@ export class HttpGate extends Duplex implements TurnReader {
     close: (): void => void this.destroy(),
   }
 
-  constructor(socket: Socket, turns: TurnShare, reportError: (error: unknown) => void) {
+  constructor(socket: Socket, needs: HttpGateNeeds) {
     super({ allowHalfOpen: true })
     this.#socket = socket
-    this.#turns = turns
-    this.reportError = reportError
+    this.#needs = needs
+    this.reportError = needs.reportError
     copyOrigin(socket, this)
     // Start reading, so that pushed data is passed on immediately instead of buffered.
     this.read(0)
@@ -175,14 +185,19 @@ export class HttpGate extends Duplex implements TurnReader {
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
     this.#waiting = []
-    this.#turns.forget(this)
+    this.#needs.turns.forget(this)
+    this.#needs.healthTurns.forget(this)
     if (!this.#isEnding && !this.#isReleased) this.#socket.destroy()
     done(error)
   }
 
   #serve(): void {
     if (this.destroyed || this.#isEnding) return
-    if (this.#waiting.length > 0) this.#turns.serve(this)
+    const [next] = this.#waiting
+    if (next !== undefined && this.#open === 0 && healthCheck.test(next.toString('latin1', 0, 16))) {
+      this.#needs.onHealthCheck()
+      this.#needs.healthTurns.serve(this)
+    } else if (next !== undefined) this.#needs.turns.serve(this)
     this.#adjust()
   }
 

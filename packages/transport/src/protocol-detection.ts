@@ -18,6 +18,7 @@ export interface ProtocolDetectionNeeds {
   readonly onFailedHandshake: (address: string, info: string) => void
   readonly handshakes?: HandshakeLimits | undefined
   readonly firstByteTimeoutMs?: number
+  readonly afterAccepting: (call: () => void) => void
   readonly admission: Pick<PortAdmission, 'admit' | 'isTrusted' | 'report'>
   /** @param certificateError why the peer's certificate is not one of this cluster */
   readonly handOver: (socket: Socket, dialect: Dialect, certificateError: string | undefined) => void
@@ -44,7 +45,7 @@ export class ProtocolDetection {
       needs.tls &&
       new TlsHandshakes(
         needs.tls,
-        { onSecure, onFull, onFailed: needs.onFailedHandshake },
+        { onSecure, onFull, onFailed: needs.onFailedHandshake, soon: needs.afterAccepting },
         needs.handshakes,
         needs.clientCa,
       )
@@ -93,9 +94,9 @@ export class ProtocolDetection {
           if (isTls(first) === false) return dialectOf(first)
           return isWholeTlsRecord(first) ? 'tls' : undefined
         },
-        (detected) => {
+        (detected, first) => {
           if (detected === 'proxied') this.#refuseProxy(socket)
-          else if (detected === 'tls') tls.take(socket, this.#needs.admission.isTrusted(socket))
+          else if (detected === 'tls') tls.take(socket, first, this.#needs.admission.isTrusted(socket))
           else if (detected === 'mqtt' && plainMqttPort !== undefined && socket.localPort === plainMqttPort)
             this.#needs.handOver(socket, detected, undefined)
           else
@@ -149,7 +150,7 @@ export class ProtocolDetection {
   #awaitFirstBytes<Detected extends string>(
     socket: Socket,
     detect: (first: Buffer) => Detected | Dialect | undefined,
-    onDetected: (detected: Detected | Dialect) => void,
+    onDetected: (detected: Detected | Dialect, first: Buffer) => void,
   ): void {
     this.#undecided.add(socket)
     const timer = setTimeout(() => socket.destroy(), this.#needs.firstByteTimeoutMs ?? firstByteTimeoutMs)
@@ -160,11 +161,11 @@ export class ProtocolDetection {
     socket.once('close', decided)
     // Until the socket has an owner, its errors are ignored.
     socket.on('error', ignoreError)
-    awaitFirstBytes(socket, detect, (detected) => {
+    awaitFirstBytes(socket, detect, (detected, first) => {
       socket.off('close', decided)
       decided()
       this.#needs.contain(socket, () => {
-        onDetected(detected)
+        onDetected(detected, first)
       })
     })
   }

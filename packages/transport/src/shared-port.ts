@@ -21,6 +21,7 @@ import {
   TurnShare,
 } from '@jwp/lines'
 import { maxFinishedLineBytes, maxTokenBytes, type RefusalCode } from '@jwp/protocol'
+import { AcceptBursts } from './accept-bursts.js'
 import { acceptLink } from './accept-link.js'
 import type { AddressRanges } from './address-ranges.js'
 import type { AdmissionLimits } from './admission.js'
@@ -144,6 +145,8 @@ export class SharedPort {
   readonly #detection: ProtocolDetection
   /** The per-turn time budget for reading clients and HTTP. Links are exempt. */
   readonly #turns = new TurnShare()
+  readonly #healthTurns = new TurnShare({ turnMs: 2 })
+  readonly #bursts = new AcceptBursts(this.#turns)
   /** Frame caches shared by all WebSocket clients. */
   readonly #textFrame = new SharedTextFrame()
   readonly #binaryFrame = new SharedTextFrame('binary')
@@ -161,6 +164,7 @@ export class SharedPort {
     this.#detection = new ProtocolDetection({
       ...options,
       admission: this.#admission,
+      afterAccepting: this.#bursts.after,
       onFailedHandshake: (address, info) =>
         handlers.onRefusedClient?.({ address, dialect: 'tls', code: 'malformed', info }),
       handOver: (socket, dialect, certificateError) => this.#handOver(socket, dialect, certificateError),
@@ -224,6 +228,14 @@ export class SharedPort {
   }
 
   /**
+   * Schedules a call after the socket reads of this event-loop iteration. While new connections are queued, it waits
+   * briefly for them to be accepted. Use it for long work, which would otherwise delay each of them.
+   */
+  afterAccepting(call: () => void): void {
+    this.#bursts.after(call)
+  }
+
+  /**
    * Counts an HTTP request as a client until its response ends. Returns the reason if it is refused, otherwise
    * undefined.
    * @param isStream the response continues until the peer disconnects
@@ -280,6 +292,7 @@ export class SharedPort {
 
   /** The entry point for every accepted socket. */
   #accept(socket: Socket): void {
+    this.#bursts.accepted()
     this.#sockets.add(socket)
     // Use `on` rather than `once`, which costs 200 more bytes per socket. 'close' is emitted only once anyway.
     socket.on('close', () => {
@@ -344,7 +357,12 @@ export class SharedPort {
 
   #takeHttp(socket: Socket): void {
     const address = hostOf(socket)
-    const gate = new HttpGate(socket, this.#turns, this.#reportError)
+    const gate = new HttpGate(socket, {
+      turns: this.#turns,
+      healthTurns: this.#healthTurns,
+      onHealthCheck: () => this.#detection.tls?.checkedHealth(address),
+      reportError: this.#reportError,
+    })
     // Node's server answers a request that it cannot parse, and destroys the connection with the parser's error.
     gate.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
       if (!code.startsWith('HPE_')) return

@@ -7,6 +7,7 @@ import { performance } from 'node:perf_hooks'
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls'
 import { copyOrigin, hostOf, nameOf, setCertificate, type TlsIdentity } from '@jwp/lines'
 import { addressGroup } from './address-group.js'
+import { HandshakeQueue, laneOf } from './handshake-queue.js'
 import { PeerTrust } from './peer-trust.js'
 
 export interface HandshakeLimits {
@@ -32,16 +33,20 @@ export const defaultHandshakeLimits: HandshakeLimits = {
   stalledAfterMs: 1_000,
 }
 
-/** The most addresses of authenticated peers to remember. */
+/** The most addresses to remember, of authenticated peers and of health checks each. */
 const maxKnownPeers = 1_024
 /** How often waiting connections are rechecked for a free slot. */
 const retryEveryMs = 100
 /** The time budget for starting handshakes in one event-loop turn, so that heartbeats are not delayed. */
 const beginForMs = 4
 
-interface Handshake {
+interface Waiting {
   readonly socket: Socket
+  /** What the per-address limit counts it under. */
   readonly group: string
+}
+
+interface Handshake extends Waiting {
   readonly sinceMs: number
 }
 
@@ -52,6 +57,8 @@ export interface TlsHandshakeHandlers {
   onFailed?(address: string, info: string): void
   /** A connection was evicted because the limit that `pool` describes was reached. */
   onFull(pool: string): void
+  /** Schedules the next batch of handshakes. */
+  soon(call: () => void): void
 }
 
 export class TlsHandshakes {
@@ -62,12 +69,11 @@ export class TlsHandshakes {
   readonly #inProgress = new Map<string, Handshake>()
   /** The number of handshakes in progress, by address. */
   readonly #counts = new Map<string, number>()
-  /** Waiting sockets by address, in round-robin order. No set is empty. */
-  readonly #waiting = new Map<string, Set<Socket>>()
+  readonly #waiting = new HandshakeQueue<Waiting>()
   readonly #knownPeers = new Set<string>()
+  readonly #healthCheckers = new Set<string>()
   #trust: PeerTrust
-  #newestIsNext = false
-  #immediate: NodeJS.Immediate | undefined
+  #isStartScheduled = false
   #retryTimer: NodeJS.Timeout | undefined
 
   constructor(
@@ -117,66 +123,52 @@ export class TlsHandshakes {
   /**
    * Queues a socket for its handshake. Call this only once its first TLS record has fully arrived, so that a peer that
    * sends less never occupies a slot.
+   * @param hello that record
    * @param isTrusted whether the socket's address is exempt from the per-address limit
    */
-  take(socket: Socket, isTrusted: boolean): void {
+  take(socket: Socket, hello: Buffer, isTrusted: boolean): void {
     if (socket.destroyed) return
-    const group = isTrusted ? nameOf(socket) : addressGroup(hostOf(socket))
-    const waiting = this.#waiting.get(group) ?? new Set()
-    this.#waiting.set(group, waiting.add(socket))
+    const address = addressGroup(hostOf(socket))
+    const lane = laneOf(hello, this.#knownPeers.has(address) || this.#healthCheckers.has(address))
+    const waiting = { socket, group: isTrusted ? nameOf(socket) : address }
+    this.#waiting.add(lane, address, waiting)
     socket.once('close', () => {
-      this.#removeWaiting(group, socket)
+      this.#waiting.remove(lane, address, waiting)
     })
     this.#startWaitingSoon()
   }
 
   /** Records that a link from this address has authenticated, which entitles it to the reserved slots. */
   authenticated(host: string): void {
-    const group = addressGroup(host)
-    this.#knownPeers.delete(group)
-    this.#knownPeers.add(group)
-    const [oldest] = this.#knownPeers
-    if (this.#knownPeers.size > maxKnownPeers) this.#knownPeers.delete(oldest!)
+    remember(this.#knownPeers, host)
   }
 
-  #removeWaiting(group: string, socket: Socket): void {
-    const waiting = this.#waiting.get(group)
-    if (waiting?.delete(socket) === true && waiting.size === 0) this.#waiting.delete(group)
+  /** Records that a health check has come from this address, so that the next one waits in another lane than clients. */
+  checkedHealth(host: string): void {
+    remember(this.#healthCheckers, host)
   }
 
   #startWaitingSoon(): void {
-    this.#immediate ??= setImmediate(() => {
-      this.#immediate = undefined
+    if (this.#isStartScheduled) return
+    this.#isStartScheduled = true
+    this.#handlers.soon(() => {
+      this.#isStartScheduled = false
       this.#startWaiting()
     })
   }
 
-  /** Starts as many handshakes as the slots and the time budget allow, round-robin by address. */
+  /** Starts as many handshakes as the slots and the time budget allow. */
   #startWaiting(): void {
     const untilMs = performance.now() + beginForMs
-    while (this.#beginOne()) if (performance.now() >= untilMs) return this.#startWaitingSoon()
-    if (this.#waiting.size === 0) return
+    for (let next; (next = this.#waiting.take(({ group }) => this.#findSlot(group)));) {
+      this.#begin(next.socket, next.group)
+      if (performance.now() >= untilMs) return this.#startWaitingSoon()
+    }
+    if (this.#waiting.isEmpty) return
     this.#retryTimer ??= setTimeout(() => {
       this.#retryTimer = undefined
-      this.#startWaiting()
+      this.#startWaitingSoon()
     }, retryEveryMs).unref()
-  }
-
-  /** Starts one handshake. Returns false if no waiting connection can get a slot. */
-  #beginOne(): boolean {
-    for (const [group, waiting] of this.#waiting) {
-      if (!this.#findSlot(group)) continue
-      // Alternate between the oldest and the newest socket, so that a new client need not wait behind a long queue of
-      // stalling peers.
-      this.#newestIsNext = !this.#newestIsNext
-      const socket = [...waiting].at(this.#newestIsNext ? -1 : 0)
-      this.#waiting.delete(group)
-      waiting.delete(socket!)
-      if (waiting.size > 0) this.#waiting.set(group, waiting)
-      this.#begin(socket!, group)
-      return true
-    }
-    return false
   }
 
   /** Whether this address can get a handshake slot, evicting a stalled handshake if necessary. */
@@ -239,8 +231,15 @@ export class TlsHandshakes {
     const left = this.#countOf(handshake.group) - 1
     if (left > 0) this.#counts.set(handshake.group, left)
     else this.#counts.delete(handshake.group)
-    if (this.#waiting.size > 0) this.#startWaitingSoon()
+    if (!this.#waiting.isEmpty) this.#startWaitingSoon()
   }
+}
+
+function remember(addresses: Set<string>, host: string): void {
+  const address = addressGroup(host)
+  addresses.delete(address)
+  const [oldest] = addresses.add(address)
+  if (addresses.size > maxKnownPeers) addresses.delete(oldest!)
 }
 
 const contextOptions = (identity: TlsIdentity, { ca }: PeerTrust): SecureContextOptions => ({

@@ -10,12 +10,9 @@ import { nodePlatform } from './platform.js'
 /** If the wall clock and the monotonic clock have moved apart by this much, in milliseconds, the core is told. */
 const worthReportingMs = 1_000
 
-/** How long a turn stays open while connections keep arriving. */
-const maxAcceptingMs = 8
-
 export interface CoreDriverHandlers {
-  /** The number of open sockets at the port. */
-  readonly connections: () => number
+  /** Schedules the end of a turn, after the input that is already waiting. */
+  readonly soon: (call: () => void) => void
   readonly execute: (effects: readonly ServerEffect[]) => void
   /** Called when a deadline has passed, just before the core gets its `tick`. */
   readonly beforeTick: () => void
@@ -62,7 +59,7 @@ export class CoreDriver {
       failed: handlers.failed,
       turns: {
         endInput: { type: 'turn-ended' },
-        soon: afterAccepting(handlers.connections),
+        soon: handlers.soon,
         begins: () => {
           this.#checkWallClock()
         },
@@ -87,25 +84,4 @@ export class CoreDriver {
     this.#wallClockAheadMs = aheadMs
     this.handle({ type: 'calendar', unixMs })
   }
-}
-
-/**
- * Returns a scheduler that runs its callback after this event-loop iteration's socket reads. Node accepts only one
- * connection per iteration, so the callback also waits while connections keep arriving. Otherwise a busy server would
- * admit one client per turn, each with its own log write.
- */
-export function afterAccepting(
-  connections: () => number,
-  now = (): number => performance.now(),
-): (call: () => void) => void {
-  let seen = 0
-  const attempt = (call: () => void, untilMs: number | undefined): void => {
-    const hasAccepted = connections() > seen
-    seen = connections()
-    if (!hasAccepted) return call()
-    const nowMs = now()
-    if (nowMs >= (untilMs ?? Infinity)) call()
-    else setImmediate(attempt, call, untilMs ?? nowMs + maxAcceptingMs)
-  }
-  return (call) => void setImmediate(attempt, call, undefined)
 }

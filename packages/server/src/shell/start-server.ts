@@ -351,7 +351,7 @@ class ServerShell implements RunningServer {
     }
     try {
       return new CoreDriver(options, {
-        connections: () => this.#port.connectionCount,
+        soon: (call) => this.#port.afterAccepting(call),
         execute: (effects) => {
           for (const effect of effects) execute(effect, handlers)
         },

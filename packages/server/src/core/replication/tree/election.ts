@@ -59,8 +59,12 @@ export function judgePoll(facts: ElectionFacts): Verdict {
 
   if (facts.isExpectedElsewhere) return { is: 'wait', why: 'the server to join (-rp) accepts connections' }
 
+  // A server that has lost no parent, as after a restart, also waits for one whose host has accepted the connection. It
+  // is probably busy with the clients that the restart has sent there. An empty server waits longer anyway.
+  const isQueued = ({ isConnected, answer }: Candidate): boolean =>
+    pathKeys.length === 0 && freshAloneMs === 0 && isConnected && answer.is === 'dialling'
   const othersBlock = candidates.some(
-    (candidate) => !pathKeys.includes(candidate.key) && blocksTakeover(candidate),
+    (candidate) => (!pathKeys.includes(candidate.key) && blocksTakeover(candidate)) || isQueued(candidate),
   )
   const waitMs = graceMs * (othersBlock ? 3 : 1) + freshAloneMs
   if (ageMs > waitMs) return { is: 'take-over', picture: `all ${fingerprintOf(candidates)}`, allGone }

@@ -1,0 +1,107 @@
+/**
+ * A reconnect storm in a busy cluster. One server of three is killed. It restarts while its devices reconnect to the
+ * other two, which must still answer its join and their health checks.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createSecureContext } from 'node:tls'
+import { Worker } from 'node:worker_threads'
+import { freePort } from '@jwp/transport'
+import { TestAuthority } from '#certificates'
+import { PeerProcesses, type PeerProcess } from '../peers/peer-processes.js'
+import { jwpFile, pause, until } from '../processes.js'
+import { spreadOf, type Spread } from '../spread.js'
+import { Device } from './devices.js'
+import { ask, type Watching, type Watched } from './watcher.js'
+
+const devicesPerServer = 1_600
+const publishEveryMs = 1_000
+const limitMs = 90_000
+
+type Round = Watched & { readonly backMs: number }
+
+export async function measureStorm(rounds: number): Promise<Spread[]> {
+  const spreads: Spread[] = []
+  for (const transport of ['TCP', 'TLS']) {
+    const all: Round[] = []
+    for (let round = 0; round < rounds; round++) all.push(await measure(transport === 'TLS'))
+    const add = (name: string, key: keyof Round): void => {
+      const values = all.map((each) => each[key])
+      spreads.push(spreadOf(`${transport}: ${name}`, 'ms', values))
+    }
+    add('slowest /healthz of the other two', 'healthMs')
+    add('the restarted server is without a parent', 'joinMs')
+    add('it is the root of a second tree', 'splitMs')
+    add('all devices are back', 'backMs')
+  }
+  return spreads
+}
+
+async function measure(hasTls: boolean): Promise<Round> {
+  const processes = new PeerProcesses('storm', [])
+  const authority = new TestAuthority()
+  const [clock, ...ports] = [await freePort(), await freePort(), await freePort(), await freePort()]
+  const [rootPort, , lostPort] = ports
+  const start = (...argv: (string | number)[]): PeerProcess => {
+    const { cert, key, ca } = authority.issue()
+    const tls = hasTls ? ['--tls-cert', cert, '--tls-key', key, '--tls-ca', ca] : []
+    const env = { ...process.env, JWP_RUNTIME_DIR: processes.folder }
+    return processes.start(undefined, process.execPath, [jwpFile, ...argv.map(String), ...tls], env)
+  }
+  const startServer = (port: number, ...more: (string | number)[]): PeerProcess =>
+    start(
+      ...['server', '-lp', port, '-lh', 'localhost', '-ms', 'bench', '--clock', `localhost:${clock}`],
+      ...['--no-balance', '--data', join(processes.folder, String(port)), ...more],
+    )
+  const untilHealthy = (port: number): Promise<void> =>
+    until(async () => (await ask(port, '/healthz', hasTls)) === 'ok\n', `${port} is healthy`, limitMs)
+
+  const context = hasTls ? createSecureContext({ ca: readFileSync(authority.ca) }) : undefined
+  const devices = Array.from(
+    { length: 3 * devicesPerServer },
+    (_, k) => new Device(k, () => ports[k % 2]!, context),
+  )
+  const areConnected = (some: Device[]) => (): boolean => some.every(({ isConnected }) => isConnected)
+  let traffic: NodeJS.Timeout | undefined
+  try {
+    start('clock', '-lp', clock, '--file', join(processes.folder, 'clock.json'))
+    const servers: PeerProcess[] = []
+    for (const port of ports) {
+      servers.push(startServer(port, ...(port === rootPort ? [] : ['-rp', rootPort, '-s', 'bench'])))
+      await untilHealthy(port)
+    }
+    for (let from = 0; from < devices.length; from += 100) {
+      const some = devices.slice(from, from + 100)
+      for (const device of some) device.connect(ports[Math.floor(from / devicesPerServer)]!)
+      await until(areConnected(some), 'the devices connect', limitMs)
+    }
+    let step = 0
+    const steps = publishEveryMs / 10
+    traffic = setInterval(() => {
+      for (let k = step++ % steps; k < devices.length; k += steps) devices[k]!.publish()
+    }, 10)
+    await pause(3_000)
+
+    // The watcher has a thread of its own, so that the devices do not delay its measurements.
+    const workerData: Watching = { others: ports.slice(0, 2), restarted: lostPort, hasTls, limitMs }
+    const watcher = new Worker(new URL('./watcher.js', import.meta.url), { workerData })
+    const watched = new Promise<Watched>((resolve, reject) =>
+      watcher.once('message', resolve).once('error', reject),
+    )
+    processes.kill(servers[2]!)
+    const killedMs = performance.now()
+    await pause(1_000)
+    // Without `-rp`, it finds the others through the addresses in its data folder.
+    startServer(lostPort)
+    await until(areConnected(devices), 'the devices are back', limitMs)
+    const backMs = performance.now() - killedMs
+    watcher.postMessage('the storm is over')
+    return { ...(await watched), backMs }
+  } finally {
+    clearInterval(traffic)
+    for (const device of devices) device.end()
+    processes.killAll()
+    await processes.end()
+    authority.end()
+  }
+}
