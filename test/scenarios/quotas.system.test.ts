@@ -40,7 +40,7 @@ test.serial(
   async (t) => {
     const { cluster, start, port, jwp, greedy, modest } = await startCluster(t)
     t.is(await greedy.sessions(100, 20_000), '0x97')
-    t.is(await greedy.sessions(10_000), 'closed')
+    t.is(await greedy.sessions(10_000), '0x97')
     t.is(await greedy.messages(1_000, { retain: true, bytes: 40_000 }), '0x97')
     t.regex((await greedy.filters(16, 256, true))!, /memory for devices/)
     t.regex((await greedy.groups(2_000, 'jobs'))!, /its share of the limit on consumer groups/)

@@ -124,9 +124,9 @@ test('a user at the MQTT session limit can still connect with clean or existing 
     [1, 2, 3, 4, 5, 6].map((k) => device(t, server, persistent(`d${k}`))),
   )
   const refusals = results.flatMap((each) =>
-    each.status === 'rejected' ? [(each.reason as Error).message] : [],
+    each.status === 'rejected' ? [(each.reason as { code: number }).code] : [],
   )
-  t.deepEqual(refusals, [closed, closed, closed])
+  t.deepEqual(refusals, [0x97, 0x97, 0x97])
   t.is(usedOf(server, 'mqtt-sessions').refusals, 3)
   await device(t, server, { will: { topic: 'gone', payload: Buffer.from('x') } })
   await device(t, server, persistent(`d${results.findIndex(({ status }) => status === 'fulfilled') + 1}`))

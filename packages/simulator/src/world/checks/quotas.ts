@@ -41,6 +41,8 @@ export class Quotas extends Checker implements Observer {
   mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void {
     const reasons =
       packet.type === 'suback' ? packet.reasons : ['reason' in packet ? packet.reason : undefined]
+    // `serverRefuses` has judged a CONNECT already.
+    if (packet.type === 'connack') return
     if (!reasons.includes(quotaExceeded) || this.world.greedyClients.length === 0) return
     const server = client.connections.at(-1)!.server
     if ((packet.type === 'puback' || packet.type === 'pubrec') && isReserveUsed(server, 0)) return

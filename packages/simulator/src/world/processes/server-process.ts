@@ -102,7 +102,7 @@ export class ServerProcess implements Listener {
   state: 'running' | 'paused' | 'ended' = 'running'
   /** The addresses of known servers, kept for a restart like the real server's contacts file. */
   contacts: readonly Address[]
-  /** The client ids that a quota has refused. MQTT clients get no CONNACK for that, so only the log tells. */
+  /** The client ids that a quota has refused. Only some quotas tell an MQTT client so with a CONNACK. */
   readonly overQuota = new Set<string | undefined>()
   /** Describes how the process ended. */
   endInfo = ''

@@ -52,8 +52,16 @@ export class SessionAdmission {
     return resendsUntil > archive.ages.olderThan(keepResendsMs) && levelGate.open(levelFive) === undefined
   }
 
-  /** Claims quota for a session and its will. Resumed and clean sessions need none of the quota for stored sessions. */
-  takeSession({ username }: Member, holder: Holder, shownId: string, will?: WillRow): string | undefined {
+  /**
+   * Claims quota for a session and its will. Resumed and clean sessions need none of the quota for stored sessions.
+   * @returns why a quota refuses. With `isLasting` it is full of stored sessions, which outlive their connections.
+   */
+  takeSession(
+    { username }: Member,
+    holder: Holder,
+    shownId: string,
+    will?: WillRow,
+  ): { readonly info: string; readonly isLasting: boolean } | undefined {
     const { persistent, quotas } = this.needs
     const { key, stamp, isPersistent } = holder
     const row = persistent.sessions.get(key)
@@ -74,7 +82,8 @@ export class SessionAdmission {
         isReturning && willBytes <= smallWillBytes ? 0 : willBytes,
       ],
     ] as const
-    return takeAll(username, needed)?.whyNot
+    const refused = takeAll(username, needed)
+    return refused && { info: refused.whyNot, isLasting: refused.quota !== quotas.mqttLive }
   }
 
   /** Claims quota for a subscription, if it is new, and for its retained messages. */

@@ -135,9 +135,9 @@ export class Connecting implements Holder {
     this.willRejection = isRejected ? accepted : undefined
     this.will = isRejected ? undefined : accepted
     const holder = { key, stamp, isPersistent }
-    const info =
+    const overQuota =
       this.stamp === 0 ? admission.takeSession(member, holder, identity.clientId, this.will) : undefined
-    if (info !== undefined) return { reason: reasons.quotaExceeded, info }
+    if (overQuota !== undefined) return { reason: reasons.quotaExceeded, ...overQuota }
     const reason = isClean && !this.packet.cleanStart ? 'messages-missed' : 'taken-over'
     // If this connection's connect is being logged again, end the earlier attempt without its will, so that the will is
     // not published.

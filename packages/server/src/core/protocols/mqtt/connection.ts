@@ -322,12 +322,12 @@ export class Connection {
     this.#sendRejection({ reason: this.session ? reasons.shuttingDown : reasons.unavailable, info })
   }
 
-  #sendRejection({ reason, info }: Rejection, code?: RefusalCode): void {
+  #sendRejection({ reason, info, isLasting = false }: Rejection, code?: RefusalCode): void {
     if (this.#hasSentRejection) return
     this.#hasSentRejection = true
     this.#report({ reason, info }, code)
     if (this.session !== undefined) this.#send({ type: 'disconnect', reason, info })
-    else if (!mayRetryConnect(reason, code)) this.#send({ type: 'connack', reason, info })
+    else if (isLasting || !mayRetryConnect(reason, code)) this.#send({ type: 'connack', reason, info })
   }
 
   #report({ reason, info }: Rejection, code?: RefusalCode): void {

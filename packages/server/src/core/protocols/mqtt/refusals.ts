@@ -12,6 +12,8 @@ export interface Rejection {
   readonly isDelivered?: boolean
   /** For a message: it is refused by closing the connection. */
   readonly endsConnection?: boolean
+  /** For a CONNECT: trying again will not help soon, whatever the reason code. */
+  readonly isLasting?: boolean
   /** For a connection: why it ends, if the reason code is ambiguous. */
   readonly cause?: DisconnectReason
 }

@@ -17,6 +17,7 @@ const returnCodes = new Map<number, number>([
   [reasons.success, 0],
   [reasons.unsupportedVersion, 1],
   [reasons.badClientId, 2],
+  [reasons.quotaExceeded, 3],
   [reasons.badCredentials, 4],
   [reasons.notAuthorized, 5],
   [reasons.banned, 5],

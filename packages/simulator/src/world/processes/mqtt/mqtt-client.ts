@@ -203,7 +203,8 @@ export class MqttClient {
       case 'connack':
         this.#isOverQuota = false
         if (packet.reason === mqtt.reasons.success) this.#accepted(packet.sessionPresent === true)
-        else this.complaints.push(`CONNACK ${packet.reason} refuses a valid CONNECT: ${packet.info}`)
+        else if (packet.reason !== mqtt.reasons.quotaExceeded)
+          this.complaints.push(`CONNACK ${packet.reason} refuses a valid CONNECT: ${packet.info}`)
         return
       case 'suback':
         this.#isSubscribed = true
