@@ -70,6 +70,7 @@ test.serial(
     const late = await read()
     await publisher.mqtt.publishAsync('end', 'small', { qos: 1 })
     for (const { next } of [live, late]) t.like(await next(), { topic: 'end' })
+    await eventually('the gaps are reported', () => live.missed.length >= 4 && late.missed.length >= 1)
     t.deepEqual([live.missed, late.missed], [[1, 1, 1, 1], [1]])
 
     for (const version of [4, 5] as const) {
@@ -97,6 +98,7 @@ test.serial(
     await cluster.startClock()
     await cluster.startServer('a', undefined, flags('a'))
     const b = await cluster.startServer('b', 'a', flags('b'))
+    await jwp('retention', 'set', 'big', '--age', '1h', '-rp', String(b.port))
     const offline = await open(t, b, session)
     await offline.mqtt.subscribeAsync('big', { qos: 2 })
     await offline.mqtt.endAsync()
@@ -135,6 +137,9 @@ test.serial(
     await jwp('restore', file, '--data', join(cluster.folder, 'r'))
     const restored = await cluster.startServer('r', undefined, flags('r'))
     t.deepEqual(await retainedAt(t, restored, 'big'), digests.slice(-1))
+    const page = await fetch(`http://127.0.0.1:${restored.port}/history?topic=big&limit=1`)
+    const { messages } = (await page.json()) as { messages: { activity: { base64: string } }[] }
+    t.is(digestOf(Buffer.from(messages[0]!.activity.base64, 'base64')), digests.at(-1)!)
     await hasHistory('r')
   },
 )
