@@ -88,11 +88,11 @@ export class Members implements SessionListener {
       return refusal('no-room', `a connection joins at most ${maxPerClient} groups`)
     const whyNot = this.#whyNotJoin(client, request)
     if (whyNot !== undefined) return whyNot
+    // From this level on, messages that are lost in a merge count only for the groups that they match.
+    levelGate.open(levelSeven)
     const info = levelGate.open('group')
     if (info !== undefined)
       return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
-    // From this level on, messages that are lost in a merge count only for the groups that they match.
-    levelGate.open(levelSeven)
     const overQuota = this.#claimQuota(client.member!, groups.idOf(request), this.#serial + 1)
     if (overQuota !== undefined) return refusal('no-room', overQuota)
     const membership = new Membership(
