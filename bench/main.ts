@@ -24,7 +24,8 @@ import { drawSpreads, type Spread } from './spread.js'
 const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> = {
   healing: measureHealing,
   reconnect: measureReconnect,
-  storm: measureStorm,
+  storm: (rounds) => measureStorm(rounds, false),
+  'storm-tls': (rounds) => measureStorm(rounds, true),
   'silent-cut': measureSilentCut,
   clock: measureFailover,
   'live-page': measureLivePage,

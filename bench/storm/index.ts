@@ -15,26 +15,25 @@ import { Device } from './devices.js'
 import { ask, type Watching, type Watched } from './watcher.js'
 
 const devicesPerServer = 1_600
-const publishEveryMs = 1_000
+/** Each device's interval, a multiple of 10 ms. Choose it so that the servers are busy on the machine at hand. */
+const publishEveryMs = Number(process.env['STORM_PUBLISH_MS'] ?? 1_000)
 const limitMs = 90_000
 
 type Round = Watched & { readonly backMs: number }
 
-export async function measureStorm(rounds: number): Promise<Spread[]> {
-  const spreads: Spread[] = []
-  for (const transport of ['TCP', 'TLS']) {
-    const all: Round[] = []
-    for (let round = 0; round < rounds; round++) all.push(await measure(transport === 'TLS'))
-    const add = (name: string, key: keyof Round): void => {
-      const values = all.map((each) => each[key])
-      spreads.push(spreadOf(`${transport}: ${name}`, 'ms', values))
-    }
-    add('slowest /healthz of the other two', 'healthMs')
-    add('the restarted server is without a parent', 'joinMs')
-    add('it is the root of a second tree', 'splitMs')
-    add('all devices are back', 'backMs')
+export async function measureStorm(rounds: number, hasTls: boolean): Promise<Spread[]> {
+  const all: Round[] = []
+  for (let round = 0; round < rounds; round++) all.push(await measure(hasTls))
+  const figure = (name: string, key: keyof Round): Spread => {
+    const values = all.map((each) => each[key])
+    return spreadOf(`${hasTls ? 'TLS' : 'TCP'}: ${name}`, 'ms', values)
   }
-  return spreads
+  return [
+    figure('slowest /healthz of the other two', 'healthMs'),
+    figure('the restarted server has not joined', 'joinMs'),
+    figure('it is the root of a second tree', 'splitMs'),
+    figure('all devices are back', 'backMs'),
+  ]
 }
 
 async function measure(hasTls: boolean): Promise<Round> {
@@ -70,8 +69,8 @@ async function measure(hasTls: boolean): Promise<Round> {
       servers.push(startServer(port, ...(port === rootPort ? [] : ['-rp', rootPort, '-s', 'bench'])))
       await untilHealthy(port)
     }
-    for (let from = 0; from < devices.length; from += 100) {
-      const some = devices.slice(from, from + 100)
+    for (let from = 0; from < devices.length; from += 400) {
+      const some = devices.slice(from, from + 400)
       for (const device of some) device.connect(ports[Math.floor(from / devicesPerServer)]!)
       await until(areConnected(some), 'the devices connect', limitMs)
     }
