@@ -1,6 +1,6 @@
 /** What one server's outage does to the MQTT clients of the other servers. */
 import { nodePlatform } from '@jwp/simulator'
-import { runPlan, type World, type WorldPlan } from '@jwp/simulator/world'
+import { runPlan, whyNotConverged, type World, type WorldPlan } from '@jwp/simulator/world'
 import test from 'ava'
 
 type Client = NonNullable<WorldPlan['mqttClients']>[number]
@@ -132,6 +132,36 @@ for (const [longer, nearEveryMs, farEveryMs, retentionBytes] of [
     const isComplete = distinct(got('matching')).length === sent('far').length
     t.is(named('matching').lostSessions.length, isComplete ? 0 : 1)
     t.is(isComplete, longer === 'isolated')
+  })
+
+for (const [count, side] of [
+  [3, ['s2']],
+  [3, ['s0']],
+  [5, ['s3', 's4']],
+] as const)
+  test(`if both logs overflow, ${count - side.length} servers keep their sessions although ${side.join(' with ')} has the longer log`, (t) => {
+    const names = Array.from({ length: count }, (_, k) => `s${k}`)
+    const servers = names.map((name, k) => ({
+      ...{ name, remote: k === 0 ? undefined : 's0', startAtMs: 100 * k, skewMs: 0, disk: true },
+    }))
+    const against = names.filter((name) => !(side as readonly string[]).includes(name))
+    const { named, got, sent, world } = run(
+      [
+        ...['online', 'offline'].map((name) => reader(name, 'data/#', { servers: against })),
+        writer('near', against, 'data/near', 150),
+        writer('far', [...side], 'far/away', 20),
+      ],
+      [
+        { kind: 'partition', atMs: 2_000, forMs: 7_000, side, against, direction: 'both' },
+        away('offline', 1_900, 9_900),
+      ],
+      { servers, limits: { retentionBytes: 12_000 } },
+    )
+    for (const name of ['online', 'offline']) {
+      t.deepEqual(named(name).lostSessions, [], name)
+      t.deepEqual(distinct(got(name)), distinct(sent('near')), name)
+    }
+    t.is(whyNotConverged(world), undefined)
   })
 
 for (const [level, isClean] of [

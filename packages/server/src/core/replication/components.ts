@@ -331,10 +331,10 @@ export function createLifecycle(
 export function createDiscovery(
   parts: CommonParts,
   { position, foreign, otherClusters }: PeerTracking,
-  { quarantine }: LogTransfer,
+  { quarantine, unreachable }: LogTransfer,
   later: Later,
 ) {
-  const requestBuilder = new JoinRequestBuilder(parts)
+  const requestBuilder = new JoinRequestBuilder({ ...parts, unreachable })
   const founding = new Founding(parts)
   const named = new NamedParent(parts)
   const windows = new PollWindows(parts)
@@ -351,6 +351,7 @@ export function createDiscovery(
   })
   const merging = new Merging({
     ...parts,
+    unreachable,
     foreign,
     otherClusters,
     question: requestBuilder,

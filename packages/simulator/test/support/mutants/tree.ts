@@ -40,8 +40,8 @@ export const treeMutants: readonly Mutant[] = [
   {
     title: 'when two trees merge, the one with the shorter log wins instead of the one with the longer log',
     file: 'server/dist/core/replication/tree/merging.js',
-    from: 'return commit.rankedLength < other.length;',
-    to: 'return commit.rankedLength > other.length;',
+    from: 'return unreachable.mergeLength < other.length;',
+    to: 'return unreachable.mergeLength > other.length;',
     in: 'all',
   },
   {

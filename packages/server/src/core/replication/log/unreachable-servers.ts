@@ -4,16 +4,18 @@
  *
  * Only the root probes the servers outside its tree, so it decides for the whole tree.
  */
-import { sameEndpoint, type Address } from '@jwp/protocol'
+import { sameEndpoint, type Address, type LogIndex } from '@jwp/protocol'
 import type { TreeParts } from '../parts.js'
 import type { TreeListener } from '../tree/tree-listener.js'
 
 /** How long the log is still kept after the last server has returned, so that the merge reaches every server first. */
 const mergeMs = 10_000
+/** Longer than any log. Adding it to a length works with every release, since roots compare the lengths that they report. */
+const precedence = 2 ** 48
 
 export interface UnreachableServersNeeds extends Pick<
   TreeParts,
-  'children' | 'deadpool' | 'log' | 'lostServers' | 'options' | 'role' | 'time'
+  'children' | 'commit' | 'deadpool' | 'log' | 'lostServers' | 'options' | 'role' | 'time'
 > {
   /** For a root: the known servers outside its tree that do not refuse connections. */
   readonly silent: () => readonly Address[]
@@ -23,6 +25,10 @@ export interface UnreachableServersNeeds extends Pick<
 export class UnreachableServers implements TreeListener {
   #isAny = false
   #keepsUntilMs = -Infinity
+  /** Where the log ended when this server began to keep it. */
+  #keptAfter: LogIndex = 0
+  /** For a root: the number of lost servers that it waits for. */
+  #absent = 0
   /** When this server started, if it resumed a stored log and has not had a parent since. */
   #resumedMs: number | undefined
   #hasStarted = false
@@ -33,6 +39,16 @@ export class UnreachableServers implements TreeListener {
     return this.#isAny || this.needs.time.nowMs < this.#keepsUntilMs
   }
 
+  /**
+   * For a root: the length with which it competes in a merge. The loser gives up the entries that it has dropped, and
+   * the sessions that depend on them. So a majority whose log has overflowed wins, whatever the other log's length.
+   */
+  get mergeLength(): number {
+    const { children, commit, log } = this.needs
+    const hasOverflowed = this.keepsLog && log.base > this.#keptAfter
+    return commit.rankedLength + (hasOverflowed && children.treeSize() > this.#absent ? precedence : 0)
+  }
+
   /** The root's decision, as a field of the message SOME. */
   forReport(): { readonly unreachable?: true } {
     return this.#isAny ? { unreachable: true } : {}
@@ -40,8 +56,9 @@ export class UnreachableServers implements TreeListener {
 
   /** Adopts the root's decision. */
   learned(isAny: boolean): void {
-    const { options, time, onChanged } = this.needs
+    const { log, options, time, onChanged } = this.needs
     if (isAny === this.#isAny) return
+    if (!this.keepsLog) this.#keptAfter = log.last
     this.#isAny = isAny
     this.#keepsUntilMs = time.nowMs + Math.min(mergeMs, options.limits.retentionMs)
     onChanged()
@@ -71,11 +88,12 @@ export class UnreachableServers implements TreeListener {
       ({ name }) =>
         isRecent(lostServers.lostAtMs(name)) || (isRecent(this.#resumedMs) && !lostServers.knows(name)),
     )
-    if (awaited.length === 0) return false
+    this.#absent =
+      awaited.length === 0 ? 0 : deadpool.candidates().filter((each) => isAmong(awaited, each)).length
+    if (this.#absent === 0) return false
     // A server that refuses connections has usually crashed. But firewalls and proxies refuse too, so a side that has
     // lost most of its cluster does not rely on that.
-    const absent = deadpool.candidates().filter((address) => isAmong(awaited, address))
-    return absent.length > children.treeSize() || silent().some((address) => isAmong(awaited, address))
+    return this.#absent > children.treeSize() || silent().some((address) => isAmong(awaited, address))
   }
 }
 

@@ -2,13 +2,17 @@
  * Builds AUTHENTICATE, the join request of a server without a parent, or of a root that merges its tree into another.
  */
 import type { Address, ServerMessageOf } from '@jwp/protocol'
+import type { UnreachableServers } from '../log/unreachable-servers.js'
 import type { TreeParts } from '../parts.js'
 import type { StrictMode } from '../strict/strict-mode.js'
 
+interface JoinRequestBuilderNeeds extends TreeParts {
+  readonly strict?: Pick<StrictMode, 'join'> | undefined
+  readonly unreachable: Pick<UnreachableServers, 'mergeLength'>
+}
+
 export class JoinRequestBuilder {
-  constructor(
-    private readonly needs: TreeParts & { readonly strict?: Pick<StrictMode, 'join'> | undefined },
-  ) {}
+  constructor(private readonly needs: JoinRequestBuilderNeeds) {}
 
   /**
    * @param kind.dry a poll: asks whether we would be accepted, without side effects
@@ -29,7 +33,7 @@ export class JoinRequestBuilder {
       id: self.id,
       lineage: log.lineage,
       base: log.base,
-      length: kind.root ? this.needs.commit.rankedLength : log.last,
+      length: kind.root ? this.needs.unreachable.mergeLength : log.last,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       root: kind.root,

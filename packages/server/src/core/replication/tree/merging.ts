@@ -3,7 +3,8 @@
  *
  * A merge works like any other reattachment: the losing (junior) root attaches to the winning (senior) one, truncates
  * its log to the common prefix, and resends the truncated entries. The longer committed log wins, unless the logs share
- * no history (`origins.ts`). Roots that cannot reach each other merge through a server that reaches both.
+ * no history (`origins.ts`) or a majority's log has overflowed (`unreachable-servers.ts`). Roots that cannot reach
+ * each other merge through a server that reaches both.
  */
 import {
   type Address,
@@ -23,6 +24,7 @@ import type { LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
 import type { Origin } from './origins.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
+import type { UnreachableServers } from '../log/unreachable-servers.js'
 import type { TreeParts } from '../parts.js'
 import type { StrictMode } from '../strict/strict-mode.js'
 import { modeMismatch } from '../strict/mode-mismatch.js'
@@ -63,6 +65,7 @@ export interface MergingNeeds extends TreeParts {
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
   readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
+  readonly unreachable: Pick<UnreachableServers, 'mergeLength'>
   readonly question: Pick<JoinRequestBuilder, 'to'>
   /** Called when the root of the winning tree has accepted our merge request. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
@@ -121,10 +124,10 @@ export class Merging implements TreeListener, LinkOwner {
    * that joins has the shorter log, then the smaller tree, then the later start, then the higher id.
    */
   weAreJuniorTo(other: TreeSize): boolean {
-    const { commit, children, role, self } = this.needs
+    const { unreachable, children, role, self } = this.needs
     const senior = this.needs.origins.senior(other)
     if (senior !== undefined) return senior === 'they'
-    if (commit.rankedLength !== other.length) return commit.rankedLength < other.length
+    if (unreachable.mergeLength !== other.length) return unreachable.mergeLength < other.length
     const size = children.treeSize()
     if (size !== other.size) return size < other.size
     if (role.rootSinceMs !== other.sinceMs) return role.rootSinceMs > other.sinceMs
@@ -241,7 +244,7 @@ export class Merging implements TreeListener, LinkOwner {
 
   /** Answers another root's PROBE. */
   probed(link: LinkId, message: ServerMessageOf<'PROBE'>): void {
-    const { role, self, commit, children, deadpool, links, supportedLevels } = this.needs
+    const { role, self, unreachable, children, deadpool, links, supportedLevels } = this.needs
     const { strict } = this.needs
     const mismatch = modeMismatch(self.address.name, strict?.join, message.address.name, message.strict)
     if (mismatch === undefined) {
@@ -254,7 +257,7 @@ export class Merging implements TreeListener, LinkOwner {
       links.send(link, { type: 'AUTHENTICATION_FAIL', info: incompatibility, versions: versionsWithLevels })
       links.close(link)
     } else if (role.isRoot) {
-      const own = { length: commit.rankedLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
+      const own = { length: unreachable.mergeLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
       const root = { id: self.id, address: self.address }
       links.send(link, {
         type: 'PROBE_RESULT',
@@ -356,7 +359,7 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   #sendProbe(link: LinkId): void {
-    const { links, self, commit, children, role, supportedLevels } = this.needs
+    const { links, self, unreachable, children, role, supportedLevels } = this.needs
     const to = links.get(link)?.dialled
     if (to === undefined) return
     links.send(link, {
@@ -364,7 +367,7 @@ export class Merging implements TreeListener, LinkOwner {
       secret: to.secret,
       id: self.id,
       address: self.address,
-      length: commit.rankedLength,
+      length: unreachable.mergeLength,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       levels: supportedLevels.below(),
