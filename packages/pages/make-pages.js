@@ -89,9 +89,11 @@ const idle = {
   'simulator/dist/world/checks/mqtt-merges': 'MqttMerges',
   'server/dist/core/broker/history/loss/dropped-backlogs': 'DroppedBacklogs',
   'server/dist/core/broker/mqtt-sessions/isolation': 'Isolation',
+  'server/dist/core/broker/mqtt-sessions/earlier-wills': 'EarlierWills',
 }
 const usageFile = '../server/dist/core/broker/quotas/usage.js'
-const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
+const voidsFile = '../server/dist/core/broker/common/voids.js'
+const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Voids()
   usage = Object.fromEntries(['count', 'stored', 'live', 'ids', 'memory'].map((name) => [name, new Usage()]))
   owns() { return false } has() { return false } decide() { return false } isOwnerServer() { return false }
   ownerServers() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
@@ -110,6 +112,7 @@ async function idleClass() {
         if (typeof value === 'function' && member !== 'constructor') names.add(member)
   }
   return `import { Usage } from ${JSON.stringify(usageFile)}
+    import { Voids } from ${JSON.stringify(voidsFile)}
     export class Idle extends class { ${[...names].map((name) => `${name}() {}`).join(' ')} } { ${idleMembers} }`
 }
 

@@ -10,7 +10,7 @@ import { partial } from './support/partial.js'
 const epoch = asEpoch('1.a')
 
 function fixture() {
-  const needs = { platform, time: { nowMs: 0 }, onConnected: () => undefined }
+  const needs = { platform, time: { nowMs: 0 }, clusterLevel: { inLog: 7 }, onConnected: () => undefined }
   const table = new PersistentSessions(partial({ ...needs, log: { lastOf: (_epoch, within) => within } }))
   const filters = new PendingFilters()
   const sessions = new PendingSessions(table, filters)

@@ -14,7 +14,9 @@ import { partial } from './support/partial.js'
  */
 function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [number, string[]][] {
   const time = { nowMs: 0 }
-  const persistent = new PersistentSessions(partial({ platform, time, onConnected: () => undefined }))
+  const persistent = new PersistentSessions(
+    partial({ platform, time, clusterLevel: { inLog: 7 }, onConnected: () => undefined }),
+  )
   const log = (kind: 'session' | 'gone', value: object, n: number): void => {
     const body = platform.encodeUtf8(JSON.stringify(value))
     persistent.apply(
@@ -48,6 +50,7 @@ function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [n
       amendments: { deletedOf: () => [] },
       options: { timing: { willGraceMs: 10_000 }, limits: { backlogMs: 1 } },
       children: { treeSize: () => 2 },
+      earlierWills: { isAnyWaiting: false },
       isolation: { isSilent: () => time.nowMs < silentUntilMs },
       sessionOperations: {
         committed: 0,
