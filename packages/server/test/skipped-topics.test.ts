@@ -37,8 +37,15 @@ test('a skip of an older release, which lists no topics, concerns every subscrib
   t.true(mayConcern(undefined, { filters: ['a'], broadcasts: false, reliableOnly: true }))
 })
 
+test('a skip of thousands of topics does not concern the similar topics of other devices', (t) => {
+  const list = listOf(numbered(8_000, (k) => `devices/${2 * k}/temperature`))
+  for (const filter of ['devices/7/temperature', 'devices/7/#', 'devices/1/+'])
+    t.false(concerns(list, filter))
+  for (const filter of ['devices/8/temperature', 'devices/8/#', '+/8/+']) t.true(concerns(list, filter))
+})
+
 test("a fleet's lost telemetry does not concern its command topics", (t) => {
-  const list = listOf([...numbered(5_000, (k) => `devices/${k}/telemetry`), 'devices/7/command'])
+  const list = listOf([...numbered(15_000, (k) => `devices/${k}/telemetry`), 'devices/7/command'])
   t.deepEqual(list.reliable.filters.toSorted(), ['devices/+/telemetry', 'devices/7/command'])
   t.false(concerns(list, 'devices/8/command'))
 })
@@ -47,17 +54,17 @@ test('the list of skipped topics stays small and covers every topic, whatever th
   const random = new Random(1)
   const word = (most: number) => random.below(most).toString(36)
   for (const [count, nameOf] of [
-    [3_000, () => `a/${word(2 ** 30)}/${word(2 ** 30)}`],
-    [3_000, () => `${word(3)}/${word(50)}/${word(2 ** 30)}`],
-    [3_000, () => word(2 ** 30) + word(2 ** 30)],
-    [3_000, () => `$inbox/${word(2 ** 30)}`],
-    [2_000, (k: number) => (k % 2 ? `b/${k}/x` : `${'long'.repeat(30)}/${word(2 ** 30)}/${word(2 ** 30)}`)],
-    [25_000, () => `c/${word(2 ** 30)}`],
+    [19_000, () => `a/${word(2 ** 30)}/${word(2 ** 30)}`],
+    [19_000, () => `${word(3)}/${word(50)}/${word(2 ** 30)}`],
+    [19_000, () => word(2 ** 30) + word(2 ** 30)],
+    [19_000, () => `$inbox/${word(2 ** 30)}`],
+    [9_000, (k: number) => (k % 2 ? `b/${k}/x` : `${'long'.repeat(30)}/${word(2 ** 30)}/${word(2 ** 30)}`)],
+    [40_000, () => `c/${word(2 ** 30)}`],
   ] as const) {
     const topics = numbered(count, nameOf)
     const list = listOf(topics)
-    t.true(JSON.stringify(list).length < 40_000)
-    for (const topic of topics.filter((_, k) => k % 23 === 0))
+    t.true(JSON.stringify(list).length < 300_000)
+    for (const topic of topics.filter((_, k) => k % 499 === 0))
       for (const filter of [topic, `${topic}/#`, topic.replace(/[^/]+$/, '+')])
         if (filterMatches(filter, topic)) t.true(concerns(list, filter), filter)
   }

@@ -134,7 +134,7 @@ export class Archiver implements LogProjection {
     archive.ages.look(log.lastTimestamp, time.nowMs)
     if (archive.isWriting) return
     this.#eviction.watchDisk(() => this.#rules())
-    if (time.nowMs >= this.#nextHolesMs) this.#reportHoles()
+    if (time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
     if (this.#eviction.isOverCapacity) this.#eviction.makeRoom(this.#rules())
     else if (archive.topics.all.size === 0) this.#enforced = policies.version
     else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
@@ -227,6 +227,13 @@ export class Archiver implements LogProjection {
     this.#nextExpiryMs = time.nowMs + expireEveryMs
     this.#eviction.recount()
     if (this.#expiry.advance(this.#rules())) this.#enforced = policies.version
+  }
+
+  #reviewLosses(): void {
+    const { archive, log } = this.needs
+    if (archive.skips.hasLongLists)
+      archive.skips.forgetLongListsUpTo(Math.min(log.base, this.#rules().durable.oldestCursor))
+    this.#reportHoles()
   }
 
   /**

@@ -15,8 +15,8 @@ export interface DroppedTopicsNeeds {
   readonly losses: Pick<Losses, 'holes'>
 }
 
-/** The most characters in each list of topics. Every server stores the lists with its history. */
-const maxListLength = 16_384
+/** The most characters in each list of topics, which is room for about 10,000. */
+const maxListLength = 262_144
 /** More topics than this are summarised by ranges of names, which is quicker than finding filters for them. */
 const maxGeneralised = 20_000
 /** Only this many leading levels of a topic are replaced by wildcards. */

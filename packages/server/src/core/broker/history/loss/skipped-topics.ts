@@ -1,7 +1,8 @@
 /** Decides which subscriptions a `skip` entry concerns, from the topics that it lists. */
-import { filtersOverlap, isExactFilter, MalformedMessage, type LogIndex } from '@jwp/protocol'
+import { filterMatches, filtersOverlap, isExactFilter, MalformedMessage, type LogIndex } from '@jwp/protocol'
 import { skippedTopicListShape, type SkippedTopicList, type TopicNames } from '@jwp/protocol/internal'
 import type { LogView } from '../../../replication/services.js'
+import { firstWhere } from '../../common/first-where.js'
 import { mayMatchIn } from './lost-topics.js'
 
 /** What a subscriber reads. */
@@ -40,22 +41,23 @@ export function mayConcern(topics: SkippedTopicList | undefined, interest: Inter
 const hasBroadcasts = ({ filters, ranges }: TopicNames): boolean =>
   filters.includes('') || ranges.some(([low]) => low === '')
 
-/** Each list's exact topics and wildcard filters, separated once because every session of a fleet consults the list. */
-const indexes = new WeakMap<TopicNames, { readonly exact: Set<string>; readonly wildcards: string[] }>()
+/** Each list's sorted topics and its wildcard filters, separated once because every session of a fleet consults the list. */
+const indexes = new WeakMap<TopicNames, { readonly exact: string[]; readonly wildcards: string[] }>()
 
 function mayMatch(names: TopicNames, filter: string, { mayRead = () => true }: Interest): boolean {
   if (!indexes.has(names))
     indexes.set(names, {
-      exact: new Set(names.filters.filter((name) => name !== '' && isExactFilter(name))),
+      exact: names.filters.filter((name) => name !== '' && isExactFilter(name)).sort(),
       wildcards: names.filters.filter((name) => !isExactFilter(name)),
     })
   const { exact, wildcards } = indexes.get(names)!
   const mayMatchRange = mayMatchIn(filter)
   if (names.ranges.some(([low, high]) => mayMatchRange({ low, high }))) return true
   if (wildcards.some((other) => filtersOverlap(filter, other))) return true
-  if (isExactFilter(filter)) return exact.has(filter) && mayRead(filter)
   const prefix = filter.replace(/\/?[+#].*/s, '')
-  for (const topic of exact)
-    if (topic.startsWith(prefix) && filtersOverlap(filter, topic) && mayRead(topic)) return true
+  const first = firstWhere(exact, (topic) => topic >= prefix)
+  const end = prefix === filter ? first + 1 : exact.length
+  for (let k = first; k < end && exact[k]?.startsWith(prefix) === true; k++)
+    if (filterMatches(filter, exact[k]!) && mayRead(exact[k]!)) return true
   return false
 }

@@ -28,6 +28,8 @@ type Numbers = readonly [from: number, to: number]
 const maxSkips = 10_000
 /** The topics are kept for this many of the newest `skip` entries. An older one concerns every subscriber. */
 const maxTopicLists = 16
+/** A list with more topics is kept only while a subscriber is behind it, since every write of the history stores it. */
+const maxLastingTopics = 512
 
 export class Skips {
   #rows: readonly Skip[] = []
@@ -55,6 +57,16 @@ export class Skips {
   /** Undefined if the topics of that `skip` entry are not known. */
   topicsAt(epoch: Epoch, index: LogIndex): SkippedTopicList | undefined {
     return this.#topics.get(positionOf([epoch, index]))?.[2]
+  }
+
+  get hasLongLists(): boolean {
+    return this.topics.some(isLong)
+  }
+
+  /** Forgets the long lists of the `skip` entries up to this index, which no waiting subscriber will read. */
+  forgetLongListsUpTo(upTo: LogIndex): void {
+    for (const [position, each] of this.#topics)
+      if (each[1] <= upTo && isLong(each)) this.#topics.delete(position)
   }
 
   /**
@@ -125,6 +137,9 @@ export class Skips {
 }
 
 const positionOf = ([epoch, index]: readonly [Epoch, LogIndex, ...unknown[]]): string => `${index} ${epoch}`
+
+const isLong = ([, , { reliable, others }]: SkipTopics): boolean =>
+  reliable.filters.length + others.filters.length > maxLastingTopics
 
 const endOf = (log: readonly Range[], epoch: Epoch): LogIndex =>
   log.find((range) => range.epoch === epoch)?.to ?? 0
