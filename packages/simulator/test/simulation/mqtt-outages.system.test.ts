@@ -164,6 +164,29 @@ for (const [count, side] of [
     t.is(whyNotConverged(world), undefined)
   })
 
+for (const reconnects of [false, true])
+  test(`a session keeps the filters that it changed at a server whose log then overflowed${reconnects ? ', on a new connection' : ''}`, (t) => {
+    // The client replaces `data/#` with `data/+` at the given interval, and whenever it resumes its session.
+    const { named, world } = run(
+      [
+        reader('isolated', 'data/#', { servers: ['s2'], switchesEveryMs: reconnects ? 60_000 : 7_000 }),
+        writer('near', healthy, 'other', 40),
+        writer('far', ['s2'], 'far/away', 100),
+      ],
+      [
+        cut(11_000, 2_500),
+        ...(reconnects ? [away('isolated', 8_000, 0)] : []),
+        { kind: 'mqtt', atMs: 10_000, client: 'isolated', parts: 'disconnect' },
+      ],
+      { limits: { retentionBytes: 6_000 }, harmMs: 14_000 },
+    )
+    t.is(named('isolated').subackTimesMs.length, 2)
+    for (const { core } of world.alive()) {
+      const [session] = core.mqttSessions({ username: 'anonymous', clientId: 'isolated' }).sessions
+      t.deepEqual(session?.filters, [{ filter: 'data/+', qos: 1 }])
+    }
+  })
+
 for (const [level, isClean] of [
   [undefined, false],
   [undefined, true],

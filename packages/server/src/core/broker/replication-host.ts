@@ -2,6 +2,7 @@
 import type { ServerStatus } from '@jwp/protocol'
 import type { ReplicationHost } from '../replication/host.js'
 import { droppedTopics } from './history/loss/dropped-topics.js'
+import { SubscriptionMerge } from './mqtt-sessions/subscription-merge.js'
 import { PeerMessages } from './peer-messages.js'
 import { Shutdown } from './placement/shutdown.js'
 import { Conditions } from './retention/conditions.js'
@@ -71,6 +72,7 @@ function projectionsOf(broker: BrokerComponents): ReplicationHost['projections']
     broker.expiredPublishers,
     broker.sessions,
     broker.publisherOwners,
+    new SubscriptionMerge(broker),
     broker.persistent,
     broker.groups,
     broker.amendments,

@@ -206,7 +206,8 @@ export class PersistentSessions extends SessionRows {
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['w', stamp], undefined)
     const row = this.sessions.get(key)
     if (row === undefined) return
-    const isHolder = row.stamp === stamp
+    const isHolder =
+      'isAgain' in operation && operation.isAgain === true ? row.stamp <= stamp : row.stamp === stamp
     switch (operation.does) {
       case 'subscribe': {
         const { filter, qos, noLocal, retainAsPublished, identifier } = operation

@@ -168,6 +168,14 @@ export interface WillAuthor {
   readonly hasOwnRule: boolean
 }
 
+interface Again {
+  /**
+   * The change was lost in a merge, perhaps with its connection's `connect`. So it applies unless the session has had a
+   * later connection. Feature level 7.
+   */
+  readonly isAgain?: boolean | undefined
+}
+
 /**
  * A logged change to an MQTT session. `key` identifies the session, and `stamp` one of its connections; later
  * connections have higher stamps.
@@ -195,9 +203,9 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
          * Feature level 5.
          */
         readonly keepsFormer?: boolean | undefined
-      })
+      } & Again)
   /** If `at` is given, the subscription still applies up to that position. Feature level 5. */
-  | { readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined }
+  | ({ readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined } & Again)
   | { readonly does: 'release'; readonly id: number }
   /** Records delivery progress. The indexes refer to the log that ends at `at`. */
   | ({
@@ -288,8 +296,14 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
     keepsResends: maybe(flag),
     will: maybe(willRowShape),
   }),
-  subscribe: record({ ...options, filter: topic, at: logPositionShape, keepsFormer: maybe(flag) }),
-  unsubscribe: record({ filter: topic, at: maybe(logPositionShape) }),
+  subscribe: record({
+    ...options,
+    filter: topic,
+    at: logPositionShape,
+    keepsFormer: maybe(flag),
+    isAgain: maybe(flag),
+  }),
+  unsubscribe: record({ filter: topic, at: maybe(logPositionShape), isAgain: maybe(flag) }),
   release: record({ id: count }),
   progress: record({ ...progress, at: logPositionShape, dropsFormer: maybe(flag) }),
   end: record({ expiryMs: count, keepsWill: flag, reason: maybe(text(32)) }),
