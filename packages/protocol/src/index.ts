@@ -81,5 +81,5 @@ export {
 } from './server-wire.js'
 export * from './shape.js'
 export * from './visible-text.js'
-export * from './base64.js'
+export { fromBase64, toBase64 } from './base64.js'
 export * from './message-record.js'
