@@ -90,6 +90,7 @@ test("the load report shows why the oldest log entry is still kept: for a user's
       host: {
         publishers: { backpressured: () => 0 },
         logMemory: { excessUpTo: 0 },
+        droppedPublishers: { record() {}, forget() {} },
         archiver: { isBusy: false, archive: (upTo) => upTo },
         tables: {
           droppableUpTo: () => Infinity,

@@ -164,6 +164,26 @@ for (const [count, side] of [
     t.is(whyNotConverged(world), undefined)
   })
 
+test('messages in flight when the root is cut off do not count as lost with its overflowed log', (t) => {
+  const against = ['s1', 's2']
+  const { named, got, sent } = run(
+    [
+      ...['online', 'offline'].map((name) => reader(name, 'data/#', { servers: against })),
+      writer('near', against, 'data/near', 10),
+      writer('far', ['s0'], 'far/away', 40),
+    ],
+    [
+      { kind: 'partition', atMs: 2_000, forMs: 7_000, side: ['s0'], against, direction: 'both' },
+      away('offline', 8_500, 3_000),
+    ],
+    { limits: { retentionBytes: 20_000 } },
+  )
+  for (const name of ['online', 'offline']) {
+    t.deepEqual(named(name).lostSessions, [], name)
+    t.deepEqual(distinct(got(name)), distinct(sent('near')), name)
+  }
+})
+
 for (const reconnects of [false, true])
   test(`a session keeps the filters that it changed at a server whose log then overflowed${reconnects ? ', on a new connection' : ''}`, (t) => {
     // The client replaces `data/#` with `data/+` at the given interval, and whenever it resumes its session.

@@ -28,6 +28,7 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
     expiredPublishers: broker.expiredPublishers,
     screening,
     archiver: broker.archiver,
+    droppedPublishers: broker.droppedPublishers,
     describeDropped: (after) => droppedTopics(broker, after),
     cursors: broker.cursors,
     stamps: takeovers,

@@ -148,11 +148,18 @@ export interface ReplicationHost {
      */
     archive(upTo: LogIndex, old: OldEntries): LogIndex
   }
+  /** Notes the publishers of the entries that the log drops while a merge may follow, for `describeDropped`. */
+  readonly droppedPublishers: {
+    /** Called before the log drops its entries up to this index. */
+    record(upTo: LogIndex): void
+    forget(): void
+  }
   /**
    * Describes the entries after this index that the log has dropped, as JSON for the `skip` entry that replaces them in
-   * a merge.
+   * a merge. It is called before a snapshot replaces the log. The returned function is called afterwards, with each
+   * publisher's last sequence number in the new log.
    */
-  describeDropped(after: LogIndex): unknown
+  describeDropped(after: LogIndex): ((loggedOf: (publisher: PublisherId) => number) => unknown) | undefined
   /** The log index up to which each session has confirmed delivery. It is stored with the log, but not replicated. */
   readonly cursors: {
     readonly hasChanged: boolean

@@ -7,6 +7,7 @@ import { Sources } from './copying/sources.js'
 import { Copier } from './copying/copier.js'
 import { History } from './reading/history.js'
 import { LogTopics } from './storage/log-topics.js'
+import { DroppedPublishers } from './loss/dropped-publishers.js'
 import { Losses } from './loss/losses.js'
 import { MemoryHistoryStore } from './storage/memory-store.js'
 import type { HistoryStore } from './storage/store.js'
@@ -30,5 +31,6 @@ export function createHistory(needs: Needs) {
   const sources = new Sources({ ...base, onRead: (link, request) => remoteReads.serve(link, request) })
   const remoteReads: RemoteReads = new RemoteReads({ ...base, history, losses, sources, absent })
   const copier = new Copier({ ...base, archiver, history, losses, sources, absent, remoteReads })
-  return { archive, logTopics, losses, archiver, copier, history, remoteReads }
+  const droppedPublishers = new DroppedPublishers(base)
+  return { archive, logTopics, losses, droppedPublishers, archiver, copier, history, remoteReads }
 }

@@ -51,6 +51,7 @@ export class Retention implements LogFollower {
   /** All entries of the new log age from this moment. */
   restartAt(): void {
     this.#ages.truncateTo(-1)
+    this.needs.host.droppedPublishers.forget()
   }
 
   /** Whether more entries are due for compaction than could be archived so far. */
@@ -105,9 +106,12 @@ export class Retention implements LogFollower {
       oldUpTo: this.#ages.lastOlderThan(retentionMs),
       oldInBacklogUpTo: this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs)),
     }
-    const { upTo, isAll } = this.#nextStep(this.needs.unreachable.keepsLog ? nothingOld : old)
+    const { keepsLog } = this.needs.unreachable
+    const { upTo, isAll } = this.#nextStep(keepsLog ? nothingOld : old)
     const archived = host.archiver.archive(upTo, old)
     this.#hasMore = !isAll || archived < upTo
+    if (keepsLog) host.droppedPublishers.record(archived)
+    else host.droppedPublishers.forget()
     persistence.dropped(log.dropTo(archived))
     this.#ages.dropTo(log.base)
     projections.settle(log.base)

@@ -108,11 +108,8 @@ export class SnapshotInstall implements TreeListener {
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
     const commonWithRoot = Math.max(common, this.#common)
-    const content = common < log.base ? host.describeDropped(commonWithRoot) : undefined
-    const branch = lineage.length <= maxOriginTerms ? { after: common, lineage, content } : undefined
-    // If no entries are lost, the new log can lack a publisher's sequence number only because the publisher has
-    // expired. The `skip` entry is then marked as restoring numbers, so that it reports no loss.
-    const origin = common < log.base ? branch : restoring
+    const isLost = common < log.base
+    const describe = isLost ? host.describeDropped(commonWithRoot) : undefined
     const republish = host.tables.beforeSnapshot()
     projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore })
     log.restart(snapshot)
@@ -124,7 +121,11 @@ export class SnapshotInstall implements TreeListener {
       children.drop(child, 'this server replaces its log by a snapshot')
     this.#dequeueCovered(snapshot.index)
     projections.endRestart(snapshot.index)
-    this.#skipLostEntries(onlyOurs, active, origin)
+    const content = describe?.((publisher) => this.#loggedOf(publisher))
+    const branch = lineage.length <= maxOriginTerms ? { after: common, lineage, content } : undefined
+    // If no entries are lost, the new log can lack a publisher's sequence number only because the publisher has
+    // expired. The `skip` entry is then marked as restoring numbers, so that it reports no loss.
+    this.#skipLostEntries(onlyOurs, active, isLost ? branch : restoring)
     republish()
     uplink.again(truncated)
   }
@@ -161,13 +162,17 @@ export class SnapshotInstall implements TreeListener {
   ): void {
     const { log, ownEntries, outbox } = this.needs
     const isAhead = ([publisher, last]: PublisherMark): boolean => last > log.lastNumber(publisher)
-    const loggedOf = (publisher: PublisherId): number =>
-      log.lastNumber(publisher) || this.needs.host.expiredPublishers.duplicatesUpTo(publisher)
-    const lost = [...dropped].filter(([publisher, last]) => last > loggedOf(publisher))
+    const lost = [...dropped].filter(([publisher, last]) => last > this.#loggedOf(publisher))
     // For a publisher in both maps, use the number from `active`, which is never the lower one.
     ownEntries.skip([...new Map([...dropped, ...active])].filter(isAhead), origin)
     if (lost.length === 0) return
-    const count = lost.reduce((sum, [publisher, last]) => sum + last - loggedOf(publisher), 0)
+    const count = lost.reduce((sum, [publisher, last]) => sum + last - this.#loggedOf(publisher), 0)
     outbox.report({ event: 'history-lost', count, publishers: lost.length })
+  }
+
+  /** The publisher's last sequence number in the log, even if the publisher has expired since. */
+  #loggedOf(publisher: PublisherId): number {
+    const { host, log } = this.needs
+    return log.lastNumber(publisher) || host.expiredPublishers.duplicatesUpTo(publisher)
   }
 }

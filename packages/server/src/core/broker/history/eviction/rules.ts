@@ -324,11 +324,21 @@ export class Rules {
   }
 
   #isReliable(run: LogRun, k: number): boolean {
-    if (!hasMeta(run.bytes, run.bodyStart(k))) return true
-    const { qos, ttl } = metaOf(run.bodyAt(k), this.needs.platform)
-    if (qos === 0 || ttl === 0) return false
-    return ttl === undefined || timestampAt(run, k) > this.expiredUpTo(lifetimeMsOf(ttl))
+    return isReliable(run, k, this.needs.platform, (ageMs) => this.expiredUpTo(ageMs))
   }
+}
+
+/** Whether an MQTT session must get the message at offset `k`: it is above QoS 0, and has not expired. */
+export function isReliable(
+  run: LogRun,
+  k: number,
+  platform: RulesNeeds['platform'],
+  expiredUpTo: (ageMs: number) => Timestamp,
+): boolean {
+  if (!hasMeta(run.bytes, run.bodyStart(k))) return true
+  const { qos, ttl } = metaOf(run.bodyAt(k), platform)
+  if (qos === 0 || ttl === 0) return false
+  return ttl === undefined || timestampAt(run, k) > expiredUpTo(lifetimeMsOf(ttl))
 }
 
 const overlaps = (intervals: readonly Interval[], first: LogIndex, last: LogIndex): boolean =>

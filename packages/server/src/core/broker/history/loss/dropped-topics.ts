@@ -1,17 +1,20 @@
 /**
  * Lists the topics of the messages that this server's log has dropped, for the `skip` entry that replaces them in a
- * merge. The archive either stores each such message or has recorded its removal.
+ * merge. After a restart or beyond its size limit, `DroppedPublishers` cannot tell them. The archive then does, since
+ * it either stores each such message or has recorded its removal.
  */
-import { isReservedTopic, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { isReservedTopic, type LogIndex, type PublisherId, type Timestamp } from '@jwp/protocol'
 import type { SkippedTopicList, TopicNames } from '@jwp/protocol/internal'
 import type { LogView } from '../../../replication/services.js'
 import type { Archive } from '../storage/archive.js'
+import type { DroppedPublishers } from './dropped-publishers.js'
 import type { Losses } from './losses.js'
 import { LostTopics } from './lost-topics.js'
 
 export interface DroppedTopicsNeeds {
   readonly log: Pick<LogView, 'base' | 'epochAt'>
   readonly archive: Pick<Archive, 'forgotten' | 'skips' | 'store' | 'topics'>
+  readonly droppedPublishers: Pick<DroppedPublishers, 'since'>
   readonly losses: Pick<Losses, 'holes'>
 }
 
@@ -27,15 +30,41 @@ interface Collected {
   readonly ranges: (readonly [low: string, high: string])[]
 }
 
-/** The topics of the dropped messages after this index. Undefined if some of them are not known. */
-export function droppedTopics(needs: DroppedTopicsNeeds, after: LogIndex): SkippedTopicList | undefined {
-  const { archive, log, losses } = needs
-  const { ranges, unnamed } = archive.forgotten.byName
-  if (unnamed.index > after || losses.holes.some(({ to }) => to > after)) return undefined
-  const [reliable, others]: [Collected, Collected] = [
+type Lists = readonly [reliable: Collected, others: Collected]
+
+/**
+ * The topics of the dropped messages after this index; undefined if some of them are not known. Call this before the
+ * snapshot replaces the log, and the function that it returns afterwards.
+ */
+export function droppedTopics(
+  needs: DroppedTopicsNeeds,
+  after: LogIndex,
+): ((loggedOf: (publisher: PublisherId) => number) => SkippedTopicList) | undefined {
+  const [reliable, others]: Lists = [
     { filters: new Set(), ranges: [] },
     { filters: new Set(), ranges: [] },
   ]
+  const recorded = needs.droppedPublishers.since(after)
+  if (recorded === undefined && !addArchived(needs, after, [reliable, others])) return undefined
+  if (!addSkipped(needs, after, [reliable, others])) return undefined
+  return (loggedOf) => {
+    for (const { publisher, topic, n, reliableIndex, reliableN } of recorded ?? []) {
+      const logged = loggedOf(publisher)
+      if (n > logged) (reliableIndex > after && reliableN > logged ? reliable : others).filters.add(topic)
+    }
+    return { reliable: shortened(reliable), others: shortened(others) }
+  }
+}
+
+/**
+ * Adds the topics that the archive has seen. It does not know their publishers, so this includes messages that the
+ * other side has too.
+ * @returns false if some topics are not known
+ */
+function addArchived(needs: DroppedTopicsNeeds, after: LogIndex, [reliable, others]: Lists): boolean {
+  const { archive, losses } = needs
+  const { ranges, unnamed } = archive.forgotten.byName
+  if (unnamed.index > after || losses.holes.some(({ to }) => to > after)) return false
   for (const { topic, count, newestTimestamp, reliableUpTo, ...row } of archive.topics.all.values()) {
     const storesAny = (upTo: Timestamp): boolean => count > 0 && storesAfter(needs, topic, upTo, after)
     const isStored = storesAny(newestTimestamp)
@@ -44,15 +73,23 @@ export function droppedTopics(needs: DroppedTopicsNeeds, after: LogIndex): Skipp
   }
   for (const { low, high, index, reliableIndex } of ranges)
     if (index > after) (reliableIndex > after ? reliable : others).ranges.push([low, high])
-  // The dropped entries may include the `skip` entries of an earlier merge.
+  return true
+}
+
+/** Adds the topics of dropped `skip` entries of an earlier merge. @returns false if some topics are not known */
+function addSkipped(
+  { archive, log }: DroppedTopicsNeeds,
+  after: LogIndex,
+  [reliable, others]: Lists,
+): boolean {
   for (const [epoch, index] of archive.skips.positions) {
     if (index <= after || index > log.base || log.epochAt(index) !== epoch) continue
     const earlier = archive.skips.topicsAt(epoch, index)
-    if (earlier === undefined) return undefined
+    if (earlier === undefined) return false
     add(reliable, earlier.reliable)
     add(others, earlier.others)
   }
-  return { reliable: shortened(reliable), others: shortened(others) }
+  return true
 }
 
 /** Whether the topic's newest chunk up to this timestamp may have messages after the index. */
