@@ -22,6 +22,26 @@ for (const retentionBytes of [1_000_000, 20_000])
       t.deepEqual(s.losses, {})
     })
 
+for (const limits of [{ messages: 10 }, { bytes: 1_500 }])
+  test(`the retention policy ${JSON.stringify(limits)} gives the same page at every step of a slow write`, (t) => {
+    const s = new HistoryCore()
+    s.setPolicy('few', limits)
+    const steps: (() => void)[] = (s.slowWrites = [])
+    for (const count of [30, 4, 25]) {
+      const all = s.publish('few', count, 'x'.repeat(100))
+      const page = s.page('few')
+      t.true(page.numbers.length <= 12 && page.numbers.at(-1) === all.at(-1) && page.gap === undefined)
+      for (let round = 0; round < 8; round++) {
+        if (round < 2) s.publish('busy', 30)
+        else s.lone.pass(10_000)
+        for (const step of [...steps.splice(0), () => undefined]) {
+          t.deepEqual(s.page('few'), page)
+          step()
+        }
+      }
+    }
+  })
+
 test("a retention policy's large byte limit counts messages in both the log and the history store", (t) => {
   const s = new HistoryCore({ retentionBytes: mebibyte })
   s.setPolicy('cam/#', { bytes: 3 * mebibyte })

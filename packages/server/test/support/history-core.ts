@@ -42,6 +42,8 @@ export class HistoryCore {
   readonly disk = { diskBytes: 102_400 * mebibyte, roomBytes: 51_200 * mebibyte }
   readonly warnings: string[] = []
   readonly events: ServerEvent[] = []
+  /** While this is set, a write to the history waits here until the test calls it. */
+  slowWrites: (() => void)[] | undefined
   readonly lone: LoneCore
   readonly #send: (...commands: object[]) => Line[]
   readonly #packets = new Map<number, mqtt.ServerPacket[]>()
@@ -77,6 +79,13 @@ export class HistoryCore {
           return [{ type: 'secret-hashed', job: effect.job, salt: 'a'.repeat(32), verifier: 'b'.repeat(64) }]
         if (effect.type === 'check-secret') return [{ type: 'secret-checked', job: effect.job, ok: true }]
         if (effect.type !== 'store-history') return []
+        if (this.slowWrites !== undefined) {
+          this.slowWrites.push(
+            () => this.store.write(effect.write),
+            () => this.lone.turn({ type: 'history-stored' }),
+          )
+          return []
+        }
         this.store.write(effect.write)
         return [{ type: 'history-stored' }]
       },

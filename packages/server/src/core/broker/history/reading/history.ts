@@ -341,6 +341,7 @@ export class History {
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
     for (const chunk of archive.store.ofTopic(topic, 0)) {
       if (!archive.topics.counts(chunk)) continue
+      excess += archive.trimmedFrom(chunk)
       if (excess === 0) return removedBefore(chunk.firstTimestamp)
       if (excess === chunk.count) return Math.max(expired, chunk.lastTimestamp)
       if (excess > chunk.count) excess -= chunk.count

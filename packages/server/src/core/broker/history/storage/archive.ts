@@ -64,6 +64,8 @@ export class Archive {
   #writing: readonly Range[] | undefined
   /** The write in progress changes existing history, rather than only appending. */
   #isRewriting = false
+  /** How many messages the pending or running write removes from each chunk that it rewrites. */
+  readonly #trimmed = new Map<string, number>()
 
   constructor(
     readonly store: HistoryStore,
@@ -171,6 +173,12 @@ export class Archive {
     this.delete(chunk)
     this.#stage.add.push([rest, content])
     this.topics.added(rest)
+    this.#trimmed.set(keyOf(chunk), chunk.count - rest.count)
+  }
+
+  /** How many of this chunk's messages `topics` no longer counts. The store lists them until the write ends. */
+  trimmedFrom(chunk: Chunk): number {
+    return this.#trimmed.size === 0 ? 0 : (this.#trimmed.get(keyOf(chunk)) ?? 0)
   }
 
   /**
@@ -218,6 +226,7 @@ export class Archive {
     this.imports++
     this.#staged = { add: [], remove: [], ranges: [] }
     this.#writing = undefined
+    this.#trimmed.clear()
     this.revision++
   }
 
@@ -243,6 +252,7 @@ export class Archive {
     // A scan that was opened during the write may have lost its place in the store.
     if (this.#isRewriting) this.revision++
     this.#writing = undefined
+    this.#trimmed.clear()
     this.isScreening = false
     if (this.isImporting) this.imports++
     this.isImporting = false
@@ -252,6 +262,8 @@ export class Archive {
     return (this.#staged ??= { add: [], remove: [], ranges: [] })
   }
 }
+
+const keyOf = ({ batch, first, count, topic }: Chunk): string => `${batch.epoch} ${first} ${count} ${topic}`
 
 const overlaps = (batch: Batch, { epoch, from, to }: Range): boolean =>
   batch.epoch === epoch && batch.from < to && from < batch.to
