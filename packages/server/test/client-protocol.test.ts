@@ -283,7 +283,7 @@ test('resume: an index that was never sent cannot be confirmed', async (t) => {
   t.is((await client.ask({ command: 'DELIVERED', index: Number(at) + 1_000 }))['command'], 'INVALID_MESSAGE')
 })
 
-test("a server that shuts down redirects each client in that client's own framing", async (t) => {
+test.serial("a server that shuts down redirects each client in that client's own framing", async (t) => {
   const root = await serve(t)
   const child = await serveChildOf(t, root)
   const plain = await new RawClient(t, child).loginAnonymously()

@@ -61,6 +61,18 @@ test('a server that shuts down waits until all others have reported their free s
   t.deepEqual(redirected(answer('c')).sort(), ['b', 'b', 'c', 'c'])
 })
 
+test('a server that shuts down waits for a busy server if no other has answered', (t) => {
+  const server = parent(t)
+  const link = dialled(server.turn({ type: 'leave' })).get('b')!
+  server.pass(900)
+  t.is(closed(server.turn({ type: 'tick' })), 0)
+  const effects = server.turn(
+    { type: 'link-opened', link },
+    { type: 'link-message', link, message: { type: 'OFFER_RESULT', count: 4, clients: 0 } },
+  )
+  t.deepEqual(redirected(effects), ['b', 'b', 'b', 'b'])
+})
+
 test('no client is redirected to a server that is dead or also leaving', (t) => {
   const server = parent(t)
   const asked = dialled(server.turn({ type: 'leave' }))

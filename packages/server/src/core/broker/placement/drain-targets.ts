@@ -134,10 +134,13 @@ export class DrainTargets implements LinkOwner {
 
   nextDeadlineMs(): number | undefined {
     if (this.#exchanges.size === 0 || this.#untilMs === undefined) return undefined
+    const { options, role } = this.needs
+    // A shutdown has no later attempt, so it waits as long as it may for the first answer of a busy server.
+    if (role.isLeaving && this.answeredCount === 0) return this.#askedMs + options.timing.leaveWaitMs / 2
     // A write may take half of the disk timeout without being slow. Do not wait that long once there are slots, whose
     // reservations would expire.
     const waitsForDisks = this.#isForDisk && !this.#asked.some(({ slots = 0 }) => slots > 0)
-    return this.#untilMs + (waitsForDisks ? Math.ceil(this.needs.options.timing.diskTimeoutMs! / 2) : 0)
+    return this.#untilMs + (waitsForDisks ? Math.ceil(options.timing.diskTimeoutMs! / 2) : 0)
   }
 
   /** Cancels unanswered requests. */
