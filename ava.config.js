@@ -11,6 +11,9 @@ const longest = [
   'grouped/',
   'transcripts/',
   'simulation/',
+  'released-data/released-data',
+  'released/',
+  'reference/',
   'scenarios/',
 ]
 const rankOf = (file) => {

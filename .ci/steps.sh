@@ -26,6 +26,21 @@ check() {
   capture "$@" || count_failure "$@"
 }
 
+# Starts a check beside the next steps. `await_check` waits for it, shows its output and records a failure.
+start_check() {
+  started=("$@")
+  "$@" >"$scratch/started" 2>&1 &
+  started_pid=$!
+}
+
+await_check() {
+  local status=0
+  wait "$started_pid" || status=$?
+  printf '\n$ %s\n' "${started[*]}"
+  tee "$scratch/output" <"$scratch/started"
+  if ((status != 0)); then count_failure "${started[@]}"; fi
+}
+
 # Runs a command that later steps depend on, and stops if it fails.
 require() {
   if capture "$@"; then return; fi
