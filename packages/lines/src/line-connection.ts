@@ -291,8 +291,11 @@ export class LineConnection implements TurnReader {
 
   #dispatchNext(): void {
     if (this.#nextIndex < this.#waiting.length) this.#dispatchLine(this.#nextLine())
-    else if (this.#chunks.length > 0) this.#dispatchChunk(this.#chunks.shift()!)
-    else if (this.#framed.length > 0) this.#unwrap(this.#framing!, this.#framed.shift()!)
+    else if (this.#chunks.length > 0) {
+      this.#dispatchChunk(this.#chunks.shift()!)
+      // If the time slice ended after the split, a line that came later on another connection would overtake this one.
+      if (this.#nextIndex < this.#waiting.length && !this.#isStopped()) this.#dispatchLine(this.#nextLine())
+    } else if (this.#framed.length > 0) this.#unwrap(this.#framing!, this.#framed.shift()!)
     else if (this.#hasEnded && !this.#tookEnd) {
       this.#tookEnd = true
       this.#take(this.#splitter.end())

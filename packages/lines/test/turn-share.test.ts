@@ -1,8 +1,9 @@
 /** A flood from unauthenticated peers neither blocks the event loop nor starves other connections. */
 import { performance } from 'node:perf_hooks'
-import { TurnShare, type TurnReader } from '@jwp/lines'
+import { LineConnection, TurnShare, type TurnReader } from '@jwp/lines'
 import test from 'ava'
 import { until } from '@jwp/transport'
+import { pair } from './socket-pair.js'
 
 /** A reader with a fixed number of pieces, each of which takes 0.2 ms of CPU. */
 class Busy implements TurnReader {
@@ -65,4 +66,17 @@ test('a reader that was removed is not served any more', async (t) => {
   turns.forget(gone)
   await until(() => next.pieces === 0)
   t.is(gone.handled, 1)
+})
+
+test("the shortest time slice handles a connection's first line, so that no later line overtakes it", async (t) => {
+  const [socket] = await pair(t)
+  const connection = new LineConnection(socket, {
+    dialect: 'lines',
+    turns: new TurnShare({ readerPieces: 1 }),
+  })
+  const values: unknown[] = []
+  connection.onValue = (value) => values.push(value)
+  socket.emit('data', Buffer.from('{"n":1}\n{"n":2}\n'))
+  t.deepEqual(values, [{ n: 1 }])
+  await until(() => values.length === 2)
 })
