@@ -143,6 +143,20 @@ test('values in the configuration file keep their text, and paths start at its f
   )
 })
 
+test('allowed origins may have a custom scheme or be *, in a flag, a variable and a file', async (t) => {
+  const expected = { 'allow-origin': ['Capacitor://localhost/', '*'] }
+  t.deepEqual(await valuesOf({ argv: ['--allow-origin=Capacitor://localhost/,*'] }), expected)
+  t.deepEqual(await valuesOf({ env: { JWP_ALLOW_ORIGIN: 'Capacitor://localhost/, *' } }), expected)
+  t.deepEqual(await valuesOf({ file: "allow-origin: [Capacitor://localhost/, '*']" }), expected)
+  t.deepEqual(await valuesOf({ file: 'allow-origin: "*"' }), { 'allow-origin': ['*'] })
+  t.regex(await failureOf({ file: 'allow-origin: *' }), /begins with "\*"/)
+  for (const value of ['null', 'file://', 'localhost:3000', 'wss://chat.example', 'ionic://localhost/app'])
+    t.regex(
+      await failureOf({ env: { JWP_ALLOW_ORIGIN: value } }),
+      /'\*' for all pages, including local files/,
+    )
+})
+
 test('an empty configuration file is rejected, and an empty object is not', async (t) => {
   t.regex(await failureOf({ file: '# nothing yet\n' }), /the file has no settings/)
   t.deepEqual(await valuesOf({ file: '{}' }), {})

@@ -129,6 +129,30 @@ test('HTTP routes handle unsupported methods, CORS preflights and content encodi
   t.is(absolute, 200)
 })
 
+test("an app's origin and * get CORS for the client routes, and nothing of status or operator routes", async (t) => {
+  const { port } = await serve(t, { allowOrigins: ['capacitor://localhost', '*'] })
+  const ask = async (origin: string, path: string, method = 'GET'): Promise<unknown[]> => {
+    const { status, headers, body } = await fetch(`http://localhost:${port}${path}`, {
+      method,
+      headers: { origin },
+    })
+    await body?.cancel()
+    return [status, ...['origin', 'credentials'].map((name) => headers.get(`access-control-allow-${name}`))]
+  }
+  for (const [origin, ...cors] of [
+    ['capacitor://localhost', 'capacitor://localhost', 'true'],
+    ['null', '*', null],
+    ['https://any.example', '*', null],
+  ] as const) {
+    t.deepEqual(await ask(origin, '/publish', 'OPTIONS'), [204, ...cors])
+    t.deepEqual(await ask(origin, '/history?topic=a'), [200, ...cors])
+    t.deepEqual(await ask(origin, '/tree/events'), [403, null, null])
+    t.deepEqual(await ask(origin, '/tree/pass', 'POST'), [403, null, null])
+    t.deepEqual(await ask(origin, '/users'), [403, null, null])
+    for (const path of ['/status', '/metrics']) t.deepEqual((await ask(origin, path)).slice(1), [null, null])
+  }
+})
+
 test('a name with a line break is rejected, and no text breaks a line of the log', async (t) => {
   await t.throwsAsync(serve(t, { name: 'a\ndata: forged' }), { message: /without line breaks/ })
   let log = ''

@@ -126,6 +126,19 @@ for (const [headers, refusal] of originCases) {
   })
 }
 
+test('a custom scheme allows only its own origin, and * allows all', async (t) => {
+  const app = await serve(t, { allowOrigins: ['Capacitor://LocalHost/'] })
+  const open = await serve(t, { allowOrigins: ['*'] })
+  const from = (origin: string, { port }: { port: number }): WebSocketClient =>
+    new WebSocketClient(t, `ws://localhost:${port}`, { origin })
+  t.like(await from('capacitor://localhost', app).ask(login), { command: 'LOGIN_SUCCESS' })
+  for (const origin of ['null', 'file://', 'ionic://localhost', 'capacitor://other', 'https://any.example']) {
+    const refused = from(origin, app)
+    t.regex(await eventually('it is refused', () => refused.refusal), /^403/)
+    t.like(await from(origin, open).ask(login), { command: 'LOGIN_SUCCESS' })
+  }
+})
+
 test('a page served by one server may open a WebSocket to another server of the cluster, even after its own has died', async (t) => {
   const root = await serve(t)
   const child = await serveChildOf(t, root)

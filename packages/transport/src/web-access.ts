@@ -11,7 +11,7 @@ export interface WebAccessOptions {
   readonly ownHosts: () => readonly (string | undefined)[]
   /** Further accepted host names (`--allow-host`). */
   readonly allowedHosts: readonly string[]
-  /** Further accepted origins, such as `https://chat.example` (`--allow-origin`). */
+  /** Further accepted origins, such as `https://chat.example`, or `*` for all (`--allow-origin`). */
   readonly allowedOrigins: readonly string[]
   /** The `host:port` of the cluster's other known servers, whose pages may fail over to this one. */
   readonly otherServers: () => readonly string[]
@@ -32,8 +32,11 @@ export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptio
 }
 
 /** Browsers send an origin in lower case and Punycode, and without the default port. */
-const isOrigin = (allowed: string, origin: string): boolean =>
-  allowed === origin || (URL.canParse(allowed) && new URL(allowed).origin === origin)
+function isOrigin(allowed: string, origin: string): boolean {
+  if (allowed === '*' || allowed.replace(/\/$/, '').toLowerCase() === origin.toLowerCase()) return true
+  // `URL` gives every custom scheme the origin `null`, which is also that of any site's sandboxed frames.
+  return origin !== 'null' && URL.canParse(allowed) && new URL(allowed).origin === origin
+}
 
 function isAllowedHost(host: string, { ownHosts, allowedHosts }: WebAccessOptions): boolean {
   // An IP address cannot be used for DNS rebinding.

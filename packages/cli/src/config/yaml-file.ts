@@ -123,6 +123,8 @@ function explain({ code, message }: YAMLError): [message: string, advice?: strin
       return ['invalid backslash escape in double quotes', "use single quotes, such as 'C:\\jwp'"]
     case 'TAG_RESOLVE_FAILED':
       return ['a value begins with "!", which YAML reads as a tag', quoteIt]
+    case 'BAD_ALIAS':
+      return ['a value begins with "*" or "&", which YAML reads as an alias or an anchor', quoteIt]
     case 'BAD_SCALAR_START':
       return ['a value begins with a character that YAML reserves', quoteIt]
     case 'BLOCK_AS_IMPLICIT_KEY':

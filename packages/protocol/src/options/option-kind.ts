@@ -177,11 +177,11 @@ export const addressRange: OptionKind<string> = checkedText('<cidr>', (value) =>
     : 'an IP address, or a network such as 10.0.0.0/8',
 )
 
-/** A web origin, as in a browser's Origin header. */
+/** A web origin, as in a browser's Origin header, or `*` for all. A phone app's origin has a scheme of its own. */
 export const origin: OptionKind<string> = checkedText('<origin>', (value) =>
-  /^https?:\/\/[^/?#@\s,\\]+\/?$/i.test(value)
+  value === '*' || /^(?!(?:wss?|file):)[a-z][a-z\d+.-]*:\/\/[^/?#@\s,\\]+\/?$/i.test(value)
     ? undefined
-    : 'an origin without a path, such as https://chat.example',
+    : "an origin without a path, such as https://chat.example or capacitor://localhost, or '*' for all pages, including local files",
 )
 
 /** A URL to which secrets may be sent: HTTPS, or plain HTTP on loopback only. */

@@ -88,6 +88,11 @@ export class HttpServer {
     }
     const httpToken = (): string | undefined => this.#httpToken
     const whyNot = (request: IncomingMessage): string | undefined => whyForeign(request, webAccess)
+    const whyNotAmong = (isKept: (origin: string) => boolean): typeof whyNot => {
+      const narrowed = { ...webAccess, allowedOrigins: webAccess.allowedOrigins.filter(isKept) }
+      return (request) => whyForeign(request, narrowed)
+    }
+    const whyNotNamed = whyNotAmong((origin) => origin !== '*')
     const onRefused = ({ socket }: IncomingMessage, refusal: Refusal): void =>
       server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal })
     // Count a refusal as a failed login only if the request had a token, since the dashboard always tries without one
@@ -109,7 +114,8 @@ export class HttpServer {
       watch: this.#watch,
       passes: this.#passes,
       feeds: this.#openFeeds,
-      whyForeign: whyNot,
+      // A proxy may serve the live page under a web origin. Apps and other pages have no use for its routes.
+      whyForeign: whyNotAmong((origin) => /^https?:/i.test(origin)),
       whyNoAccess: (request) => noteRefusal(request, whyNoTree(request, access())),
       whyNoCode: (request) => noteRefusal(request, whyNoOperator(request, this.#operatorToken)),
       whyFull: (request, response) => server.port().admitAsClient(request, response, true),
@@ -121,6 +127,7 @@ export class HttpServer {
       onRefused,
       bodyBytes: bufferLimitsOf(options).requestBodies,
       whyNot,
+      isNamedOrigin: (request) => whyNotNamed(request) === undefined,
       whyFull: (request, response, isStream) => server.port().admitAsClient(request, response, isStream),
       maxRate: () => this.#maxRate,
     })

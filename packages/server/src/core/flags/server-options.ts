@@ -451,7 +451,7 @@ export const sharedServerOptions = defineOptions({
     kind: listOf(origin),
     otherwise: 'pages served by this cluster',
     group: groups.clients,
-    help: 'Browser origins allowed to connect, such as https://chat.example',
+    help: "Browser origins allowed to connect, such as https://chat.example or capacitor://localhost; '*' allows all",
   },
   page: {
     flag: 'page',

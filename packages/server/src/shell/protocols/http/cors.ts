@@ -1,10 +1,11 @@
 /** CORS for a request whose origin is already known to be allowed. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 
-export function allowOrigin({ headers }: IncomingMessage, response: ServerResponse): void {
+/** @param isNamed false if only `*` allows the origin. Such a page may not use credentials that its browser stores */
+export function allowOrigin({ headers }: IncomingMessage, response: ServerResponse, isNamed: boolean): void {
   if (headers.origin === undefined) return
-  response.setHeader('access-control-allow-origin', headers.origin)
-  response.setHeader('access-control-allow-credentials', 'true')
+  response.setHeader('access-control-allow-origin', isNamed ? headers.origin : '*')
+  if (isNamed) response.setHeader('access-control-allow-credentials', 'true')
   response.setHeader(
     'access-control-expose-headers',
     'retry-after, www-authenticate, jwp-error-code, link, etag',

@@ -47,6 +47,8 @@ export interface HttpClientsNeeds {
   readonly onRefused: (request: IncomingMessage, refusal: Refusal) => void
   /** Why the request is forbidden, if it is. */
   readonly whyNot: (request: IncomingMessage) => string | undefined
+  /** Whether the request's origin would be allowed without `--allow-origin '*'`. */
+  readonly isNamedOrigin: (request: IncomingMessage) => boolean
   /** Why no connection slot is available, if none is. */
   readonly whyFull: (
     request: IncomingMessage,
@@ -97,7 +99,7 @@ export class HttpClients {
     }
     const foreign = whyNot(request)
     if (foreign !== undefined) return refuseLogin(403, refusal('forbidden', foreign))
-    allowOrigin(request, response)
+    allowOrigin(request, response, this.needs.isNamedOrigin(request))
     const methods = methodsOf[path]!
     const allow = methods.join(', ')
     if (request.method === 'OPTIONS') return answerOptions(request.resume(), response, allow)
