@@ -49,6 +49,11 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
     }
   }
 
+  /** Ends the pending reads, but not the queue. */
+  dismissReaders(): void {
+    for (const reader of this.#readers.splice(0)) reader.resolve({ done: true, value: undefined })
+  }
+
   /** Stops handing out items. Queued ones stay unhandled. */
   stop(): void {
     this.#isStopped = true

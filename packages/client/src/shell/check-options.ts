@@ -103,7 +103,12 @@ export function checkSubscribeOptions(
   username: string,
   device: string | undefined,
 ): boolean {
-  checkAll('subscribe', { from: { last: 10 } }, { durable: flag, from: replayStart, removals: flag }, options)
+  checkAll(
+    'subscribe',
+    { from: { last: 10 } },
+    { durable: flag, from: replayStart, removals: flag, signal },
+    options,
+  )
   if (options.durable !== true) return false
   if (username === anonymous || device === undefined)
     throw new BadOption(
@@ -143,7 +148,7 @@ export function checkRoom(topic: unknown, options: unknown, others: number): voi
     if (!Number.isInteger(value) || (value as number) < 0 || (value as number) > max)
       throw new BadOption(`graceMs must be a whole number from 0 to ${max}, not ${shown(value)}`)
   }
-  checkAll('presence', { graceMs: 10_000 }, { graceMs }, options)
+  checkAll('presence', { graceMs: 10_000 }, { graceMs, signal }, options)
   if (others >= maxFilters)
     throw new BadOption(`presence: a connection has at most ${maxFilters} filters and rooms`)
 }

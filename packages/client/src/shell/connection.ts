@@ -326,6 +326,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * continues from its own position
    * @param options.removals also deliver a notice, with `removed` set, when a retained message that this subscription
    * has received expires or is purged (default: false)
+   * @param options.signal ends the subscription's loop when aborted, and discards its buffered messages. A durable
+   * subscription is not deleted, and keeps them for the next `subscribe`
    * @throws BadOption for an invalid filter, or more than 1,024 filters
    * @example for await (const { topic, activity } of connection.subscribe('team/#')) console.log(topic, activity)
    * @example await connection.subscribe('orders/#', { durable: true }).forEach(({ activity }) => charge(activity))
@@ -338,15 +340,16 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     const from = replayStartFrom(options.from)
     const chosen = checkFilters(filters, this.#readers.filters, 'subscribe', this.#rooms.size)
     if (durable && chosen.some(isMemberTopic)) throw new BadOption('subscribe: presence cannot be durable')
-    const subscription = this.#readers.subscribe(chosen, durable, from, options.removals)
+    const subscription = this.#readers.subscribe(chosen, durable, from, options)
     // A program that subscribes to topics may never read broadcasts, so unread ones must not block it.
     this.#readers.endWait()
     return subscription as Subscription<T>
   }
 
   /**
-   * Watches who is in the room of a topic, and lets this connection join it. Until the room is closed, the same topic gives
-   * the same object. Watching needs permission to subscribe to the topic, and joining to publish to it.
+   * Watches who is in the room of a topic, and lets this connection join it. A call with a `signal` gets a handle
+   * of its own. Calls without one share one handle per topic, until it is closed. Watching needs permission to subscribe
+   * to the topic, and joining to publish to it.
    *
    * @throws BadOption for an invalid topic, or more than 1,024 filters and rooms
    * @example const room = connection.presence<{ typing: boolean }>('chat/lobby')

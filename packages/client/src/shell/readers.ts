@@ -9,7 +9,8 @@ import { HandledMark } from './handled-mark.js'
 import { nextTick, afterThisTurn } from './platform.js'
 import type { Backpressure } from './backpressure.js'
 import { ResumedFilters } from './resumed-filters.js'
-import type { Subscription } from './subscription.js'
+import type { SubscribeOptions } from './subscribe-options.js'
+import { abortedSubscription, type Subscription } from './subscription.js'
 import type { SubscriptionHandlers } from './subscription-handlers.js'
 import { Subscriptions, type SubscriptionsNeeds } from './subscriptions.js'
 import { Unread } from './unread.js'
@@ -52,6 +53,10 @@ export class Readers {
   #hasSubscribed = false
   #lastDelivered: Broadcast | undefined
   #iterating = false
+  /** The iterators that have been created and have not returned. */
+  #iterators = 0
+  /** An iterator has returned, and none has read since. The others may have been abandoned without returning. */
+  #mayBeAbandoned = false
   #isClosing = false
   #end: { readonly error: Error | undefined } | undefined
 
@@ -63,7 +68,7 @@ export class Readers {
         needs.backpressure.set(this.#queue, isFull, hasBytesLeft)
       },
       () => {
-        this.#iterating = false
+        this.#iterating = this.#mayBeAbandoned = false
       },
       (broadcast) => {
         this.#handled.done(broadcast)
@@ -129,11 +134,12 @@ export class Readers {
     filters: readonly string[],
     durable: boolean,
     from?: ReplayStart,
-    removals = false,
+    { removals = false, signal }: Pick<SubscribeOptions, 'removals' | 'signal'> = {},
   ): Subscription {
-    const left = durable ? this.#subscriptions.reopen(filters) : undefined
+    if (signal?.aborted === true) return abortedSubscription(filters)
+    const left = durable ? this.#subscriptions.reopen(filters, signal) : undefined
     if (left !== undefined) return left
-    const { subscription, number } = this.#subscriptions.add(filters, durable)
+    const { subscription, number } = this.#subscriptions.add(filters, durable, signal)
     this.#hasSubscribed = true
     const ongoing = filters.filter((filter) => this.#resumed.filters.has(filter))
     if (removals) this.#needs.handle({ type: 'watch-removals', subscription: number, filters })
@@ -147,7 +153,23 @@ export class Readers {
     const gap = this.#unread.readerStarted()
     if (gap !== undefined) afterThisTurn(() => this.#needs.emit('gap', gap))
     this.#iterating = true
-    return this.#queue
+    this.#iterators++
+    let isOpen = true
+    return {
+      next: () => {
+        this.#iterating ||= isOpen
+        this.#mayBeAbandoned = false
+        return this.#queue.next()
+      },
+      return: () => {
+        if (isOpen) this.#iterators--
+        isOpen = false
+        if (this.#iterators === 0) return this.#queue.return()
+        this.#queue.settle()
+        this.#mayBeAbandoned = true
+        return Promise.resolve({ done: true, value: undefined })
+      },
+    }
   }
 
   listenerAdded(): void {
@@ -234,6 +256,7 @@ export class Readers {
     // A broadcast without a listener also counts as handled, unless the connection is closing.
     else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
     if (!isHeard && !this.#iterating) this.#unread.dropped(broadcast)
+    if (this.#mayBeAbandoned && this.#queue.isFull) void this.#queue.return()
   }
 
   /** Subscriptions are read at different speeds, so the slowest determines the handled position. */

@@ -9,6 +9,11 @@ export interface RoomOptions {
    * its server is lost, it stays for at least 5 s. On a room that is open already, it applies from the next `set`.
    */
   readonly graceMs?: number
+  /**
+   * Gives this call a handle of its own. Aborting the signal removes the handle's listeners and closes it, and the other
+   * handles of the room go on.
+   */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** The events of a room, with their listeners' arguments. `members` has the change already. */
@@ -70,12 +75,12 @@ export class Room<State = Activity> extends EventEmitter<RoomEvents<State>> {
     return this.#handle.set(state)
   }
 
-  /** Leaves the room, and goes on watching it. */
+  /** Leaves the room, unless another handle has joined it too, and goes on watching it. */
   leave(): Promise<void> {
     return this.#handle.leave()
   }
 
-  /** Leaves the room, and stops watching it. */
+  /** Leaves the room as `leave` does, and stops this handle from watching it. */
   close(): Promise<void> {
     return this.#handle.close()
   }

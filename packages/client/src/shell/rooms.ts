@@ -1,31 +1,38 @@
-/** The open rooms of a connection: their promises, their members and their events. */
+/**
+ * The open rooms of a connection. A room has one watch and at most one membership, which its handles share. Each call
+ * with a signal gets a handle of its own. All calls without one get the same handle, which released programs rely on.
+ */
 import { maxJsonDepth, utf8Length, type Refusal } from '@jwp/protocol'
 import { depthOf, roomLimits } from '@jwp/protocol/internal'
-import type { ClientInput, RoomEffect, RoomMember } from '@jwp/client/core'
+import type { ClientInput, RoomEffect } from '@jwp/client/core'
+import { deferred, type Settle } from './deferred.js'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
-import { emitGuarded } from './listeners.js'
-import { nextTick } from './platform.js'
-import { Room, type RoomOptions } from './room.js'
+import { RoomClaims } from './room-claims.js'
+import { RoomView } from './room-view.js'
+import type { Room, RoomOptions } from './room.js'
 
 export interface OpenRoomsNeeds {
   readonly handle: (input: ClientInput) => void
   readonly publisher: () => string | undefined
 }
 
-type Settle = (error?: Error) => void
-
 interface Watch {
-  readonly room: Room<unknown>
-  readonly members: Map<string, RoomMember>
-  readonly settleReady: Settle
-  readonly options: { graceMs: number | undefined }
-  isChangeDue: boolean
+  readonly number: number
+  readonly topic: string
+  readonly views: Set<RoomView>
+  /** The handle of the calls without a signal. */
+  shared: { readonly view: RoomView; readonly options: { graceMs: number | undefined } } | undefined
+  /** Whether the first member list has arrived. */
+  isReady: boolean
 }
 
 export class OpenRooms {
   readonly #watches = new Map<number, Watch>()
-  readonly #numbers = new Map<string, number>()
+  readonly #byTopic = new Map<string, Watch>()
+  readonly #claims = new RoomClaims()
   readonly #calls = new Map<number, Settle>()
+  /** Functions that remove the listeners from signals, which may outlive the connection. */
+  readonly #signalRemovers = new Set<() => void>()
   #count = 0
   #end: Error | undefined
 
@@ -40,53 +47,44 @@ export class OpenRooms {
   }
 
   has(topic: string): boolean {
-    return this.#numbers.has(topic)
+    return this.#byTopic.has(topic)
   }
 
-  open(topic: string, { graceMs }: RoomOptions): Room<unknown> {
-    const open = this.#watches.get(this.#numbers.get(topic) ?? 0)
-    if (open !== undefined) {
-      open.options.graceMs = graceMs ?? open.options.graceMs
-      return open.room
+  open(topic: string, { graceMs, signal }: RoomOptions): Room<unknown> {
+    const open = this.#byTopic.get(topic)
+    if (signal === undefined && open?.shared !== undefined) {
+      open.shared.options.graceMs = graceMs ?? open.shared.options.graceMs
+      return open.shared.view.room
+    }
+    const watch = open ?? {
+      number: ++this.#count,
+      topic,
+      views: new Set(),
+      shared: undefined,
+      isReady: false,
     }
     const options = { graceMs }
-    const number = ++this.#count
-    const members = new Map<string, RoomMember>()
-    const [ready, settleReady] = deferred()
-    ready.catch(() => undefined)
-    let isClosed = false
-    const leave = async (): Promise<void> => {
-      if (!isClosed && this.#end === undefined)
-        await this.#call((call) => ({ type: 'room', does: 'leave', topic, call }))
+    const view = this.#newView(watch, options, signal)
+    if (this.#end !== undefined || signal?.aborted === true) {
+      view.end(this.#end)
+      return view.room
     }
-    const room = new Room<unknown>(topic, {
-      ...{ members, ready, leave },
-      id: () => this.needs.publisher()?.split('.')[0],
-      set: async (value) => {
-        if (isClosed || this.#end !== undefined)
-          throw this.#end ?? new NotConnected('presence: the room is closed')
-        const state = jsonOf(value)
-        await this.#call((call) => ({ type: 'room', does: 'set', topic, call, state, ...options }))
-      },
-      close: () => {
-        const left = leave()
-        isClosed = true
-        if (this.#watches.has(number)) this.needs.handle({ type: 'room', does: 'unwatch', topic })
-        this.#unwatch(number, undefined)
-        return left
-      },
-    })
-    this.#watches.set(number, { room, members, settleReady, options, isChangeDue: false })
-    this.#numbers.set(topic, number)
-    if (this.#end === undefined) this.needs.handle({ type: 'room', does: 'watch', topic, watch: number })
-    else this.#unwatch(number, this.#end)
-    return room
+    const [other] = watch.views
+    if (watch.isReady) view.copy(other!.members)
+    watch.views.add(view)
+    if (signal === undefined) watch.shared = { view, options }
+    if (open === undefined) {
+      this.#watches.set(watch.number, watch)
+      this.#byTopic.set(topic, watch)
+      this.needs.handle({ type: 'room', does: 'watch', topic, watch: watch.number })
+    }
+    return view.room
   }
 
   observe(effect: RoomEffect): void {
     if (effect.type === 'room-changed') return this.#change(effect)
     const error = effect.failure && errorOf(effect.failure)
-    if (effect.type === 'room-unwatched') return this.#unwatch(effect.watch, error)
+    if (effect.type === 'room-unwatched') return this.#unwatch(this.#watches.get(effect.watch), error)
     for (const call of effect.calls) {
       this.#calls.get(call)?.(error)
       this.#calls.delete(call)
@@ -98,7 +96,55 @@ export class OpenRooms {
     this.#end = error ?? new NotConnected('presence: the connection is closed')
     for (const settle of this.#calls.values()) settle(error)
     this.#calls.clear()
-    for (const number of this.#watches.keys()) this.#unwatch(number, error)
+    for (const remove of this.#signalRemovers) remove()
+    for (const watch of this.#watches.values()) this.#unwatch(watch, error)
+  }
+
+  #newView(
+    watch: Watch,
+    options: { graceMs: number | undefined },
+    signal: AbortSignal | undefined,
+  ): RoomView {
+    const { topic } = watch
+    const claimant = signal === undefined ? this : options
+    let isClosed = signal?.aborted === true
+    const leave = async (): Promise<void> => {
+      if (!isClosed && this.#end === undefined && this.#claims.release(topic, claimant))
+        await this.#call((call) => ({ type: 'room', does: 'leave', topic, call }))
+    }
+    const set = async (value: unknown): Promise<void> => {
+      if (isClosed || this.#end !== undefined)
+        throw this.#end ?? new NotConnected('presence: the room is closed')
+      const state = jsonOf(value)
+      const withdraw = this.#claims.add(topic, claimant)
+      try {
+        await this.#call((call) => ({ type: 'room', does: 'set', topic, call, state, ...options }))
+      } catch (error) {
+        withdraw()
+        throw error
+      }
+    }
+    const close = (): Promise<void> => {
+      const left = leave()
+      isClosed = true
+      forgetSignal()
+      this.#remove(watch, view)
+      return left
+    }
+    const abort = (): void => {
+      view.room.removeAllListeners()
+      close().catch(() => undefined)
+    }
+    const forgetSignal = (): void => {
+      signal?.removeEventListener('abort', abort)
+      this.#signalRemovers.delete(forgetSignal)
+    }
+    if (signal !== undefined && !isClosed && this.#end === undefined) {
+      signal.addEventListener('abort', abort)
+      this.#signalRemovers.add(forgetSignal)
+    }
+    const view = new RoomView(topic, { id: () => this.needs.publisher()?.split('.')[0], set, leave, close })
+    return view
   }
 
   #call(inputOf: (call: number) => ClientInput): Promise<void> {
@@ -111,44 +157,28 @@ export class OpenRooms {
   #change({ watch: number, changes }: Extract<RoomEffect, { type: 'room-changed' }>): void {
     const watch = this.#watches.get(number)
     if (watch === undefined) return
-    const { room, members } = watch
-    const events = changes.map(([id, member]) => {
-      const before = members.get(id)
-      if (member === undefined) members.delete(id)
-      else members.set(id, member)
-      return [
-        member === undefined ? 'leave' : before === undefined ? 'join' : 'update',
-        id,
-        member ?? before,
-      ] as const
-    })
-    if (!watch.isChangeDue)
-      nextTick(() => {
-        watch.isChangeDue = false
-        if (this.#watches.has(number)) emitGuarded(room, 'change', [])
-      })
-    watch.isChangeDue = true
-    watch.settleReady()
-    for (const [event, ...args] of events) if (this.#watches.has(number)) emitGuarded(room, event, args)
+    watch.isReady = true
+    // Update all views before any listener runs, since a listener may open another view, which copies the members.
+    for (const emit of [...watch.views].map((view) => view.apply(changes))) emit()
   }
 
-  #unwatch(number: number, error: Error | undefined): void {
-    const watch = this.#watches.get(number)
+  #remove(watch: Watch, view: RoomView): void {
+    if (watch.shared?.view === view) watch.shared = undefined
+    if (watch.views.delete(view) && watch.views.size === 0) {
+      this.#unwatch(watch, undefined)
+      this.needs.handle({ type: 'room', does: 'unwatch', topic: watch.topic })
+    }
+    view.end(undefined)
+  }
+
+  #unwatch(watch: Watch | undefined, error: Error | undefined): void {
     if (watch === undefined) return
-    this.#watches.delete(number)
-    this.#numbers.delete(watch.room.topic)
-    watch.members.clear()
-    watch.settleReady(error ?? new NotConnected('presence: the room was closed'))
-    emitGuarded(watch.room, 'closed', [error])
+    this.#watches.delete(watch.number)
+    this.#byTopic.delete(watch.topic)
+    const views = [...watch.views]
+    watch.views.clear()
+    for (const view of views) view.end(error)
   }
-}
-
-function deferred(): [Promise<void>, Settle] {
-  let settle: Settle = () => undefined
-  const promise = new Promise<void>((resolve, reject) => {
-    settle = (error) => (error === undefined ? resolve() : reject(error))
-  })
-  return [promise, settle]
 }
 
 const errorOf = ({ code, info }: Refusal): Error =>

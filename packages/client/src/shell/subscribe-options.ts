@@ -17,6 +17,7 @@ export interface SubscribeOptions {
   readonly durable?: boolean
   readonly from?: PastStart
   readonly removals?: boolean
+  readonly signal?: AbortSignal | undefined
 }
 
 /** Converts a validated start to its wire format. */

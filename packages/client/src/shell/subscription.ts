@@ -72,3 +72,16 @@ export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
     this.#reject(error)
   }
 }
+
+/** A subscription whose signal was aborted before the call. No server hears of it. */
+export function abortedSubscription(filters: readonly string[]): Subscription {
+  const reader = { next: () => Promise.resolve({ done: true, value: undefined } as const) }
+  const subscription = new Subscription<Activity>(
+    filters,
+    reader,
+    () => undefined,
+    () => Promise.resolve(),
+  )
+  subscription.over(new Error('the subscription has ended'))
+  return subscription
+}

@@ -2,7 +2,8 @@
 import { filterMatches } from '@jwp/protocol'
 import type { Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
-import { Subscription } from './subscription.js'
+import type { Subscription } from './subscription.js'
+import { SubscriptionHandle } from './subscription-handle.js'
 import { SubscriptionHandlers } from './subscription-handlers.js'
 
 export interface SubscriptionsNeeds {
@@ -17,7 +18,8 @@ export interface SubscriptionsNeeds {
 }
 
 interface Reader {
-  readonly subscription: Subscription
+  /** The current handle. A durable subscription gets a new one when it is reopened with or after a signal. */
+  handle: SubscriptionHandle
   readonly queue: BroadcastQueue<Broadcast>
   readonly isDurable: boolean
   /** The subscription has received its retained and replayed messages, and is live. */
@@ -26,6 +28,8 @@ interface Reader {
   hasLoop: boolean
   /** The subscription's last loop or handler has ended, and the program has not reopened it. */
   isLeft: boolean
+  /** Resolves when the handler of an aborted handle has finished. Undefined if none is running. */
+  finishing: Promise<void> | undefined
   /** A suspended subscription gets no messages, and holds back neither the connection nor the device's cursor. */
   isSuspended: boolean
   isReady: boolean
@@ -61,7 +65,11 @@ export class Subscriptions {
    * @param isDurable the subscription survives the end of a loop
    * @returns the subscription and its id
    */
-  add(filters: readonly string[], isDurable: boolean): { subscription: Subscription; number: number } {
+  add(
+    filters: readonly string[],
+    isDurable: boolean,
+    signal?: AbortSignal,
+  ): { subscription: Subscription; number: number } {
     const { limits, onHandled } = this.#needs
     const number = ++this.#count
     const queue: BroadcastQueue<Broadcast> = new BroadcastQueue(
@@ -73,40 +81,40 @@ export class Subscriptions {
         onHandled(broadcast)
       },
     )
-    const reader = isDurable ? keptOpen(queue, (hasLoop) => this.#looping(number, hasLoop)) : queue
-    const subscription = new Subscription(
-      filters,
-      this.handlers.guard(queue, reader),
-      () => this.#remove(number),
-      (handler) => this.handlers.run(queue, reader, handler),
-    )
+    const handle = this.#newHandle(number, filters, { queue, isDurable }, signal)
     this.#readers.set(number, {
-      subscription,
+      handle,
       queue,
       isDurable,
       hasBegun: false,
       hasLoop: false,
       isLeft: false,
+      finishing: undefined,
       isSuspended: false,
       isReady: false,
       isInHistory: false,
     })
     for (const filter of filters) this.#holders.set(filter, (this.#holders.get(filter) ?? 0) + 1)
     for (const other of this.#full) this.#suspendIfIdle(other)
-    return { subscription, number }
+    return { subscription: handle.subscription, number }
   }
 
   /**
    * Returns the existing durable subscription with exactly these filters, if its loop or handler has ended. It is
    * reused because its queue holds the next messages, which a new subscription would skip.
    */
-  reopen(filters: readonly string[]): Subscription | undefined {
-    for (const reader of this.#readers.values()) {
-      const own = reader.subscription.filters
+  reopen(filters: readonly string[], signal?: AbortSignal): Subscription | undefined {
+    for (const [number, reader] of this.#readers) {
+      const own = reader.handle.subscription.filters
       if (!reader.isLeft || own.length !== filters.length || !own.every((each) => filters.includes(each)))
         continue
       reader.isLeft = false
-      return reader.subscription
+      if (signal !== undefined || reader.handle.hasSignal) {
+        reader.handle.retire()
+        reader.handle = this.#newHandle(number, own, reader, signal)
+        if (reader.isReady) reader.handle.subscription.confirmed()
+      }
+      return reader.handle.subscription
     }
     return undefined
   }
@@ -138,7 +146,7 @@ export class Subscriptions {
     const reader = this.#readers.get(number)
     if (reader === undefined) return
     reader.isReady = true
-    reader.subscription.confirmed()
+    reader.handle.subscription.confirmed()
   }
 
   /** Switches the subscription to live delivery. */
@@ -152,8 +160,8 @@ export class Subscriptions {
 
   /** Ends, with this error, every subscription that has one of the denied filters. */
   denied(filters: readonly string[], error: Error): void {
-    for (const [number, { subscription }] of [...this.#readers])
-      if (subscription.filters.some((filter) => filters.includes(filter))) this.#remove(number, error)
+    for (const [number, { handle }] of [...this.#readers])
+      if (handle.subscription.filters.some((filter) => filters.includes(filter))) this.#remove(number, error)
   }
 
   /**
@@ -178,10 +186,41 @@ export class Subscriptions {
   }
 
   end(error: Error | undefined): void {
-    for (const { subscription, queue } of this.#readers.values()) {
+    for (const { handle, queue } of this.#readers.values()) {
       queue.end(error)
-      subscription.over(error ?? new Error('the connection was closed'))
+      handle.end(error ?? new Error('the connection was closed'))
     }
+  }
+
+  #newHandle(
+    number: number,
+    filters: readonly string[],
+    { queue, isDurable }: Pick<Reader, 'isDurable' | 'queue'>,
+    signal: AbortSignal | undefined,
+  ): SubscriptionHandle {
+    const handle: SubscriptionHandle = new SubscriptionHandle(filters, signal, {
+      queue,
+      reader: isDurable ? keptOpen(queue, (hasLoop) => this.#looping(number, hasLoop)) : queue,
+      handlers: this.handlers,
+      finishing: () => this.#readers.get(number)?.finishing,
+      unsubscribe: () => {
+        if (this.#readers.get(number)?.handle === handle) this.#remove(number)
+      },
+      onAborted: (running) => (isDurable ? this.#leave(number, running) : void queue.return()),
+    })
+    return handle
+  }
+
+  /** Ends the loop or handler of a durable subscription whose signal was aborted. */
+  #leave(number: number, running: Promise<unknown> | undefined): void {
+    const reader = this.#readers.get(number)!
+    reader.queue.dismissReaders()
+    if (running !== undefined)
+      reader.finishing ??= running.then(() => {
+        reader.finishing = undefined
+      })
+    else if (reader.finishing === undefined) reader.queue.settle()
+    this.#looping(number, false)
   }
 
   #looping(number: number, hasLoop: boolean): void {
@@ -207,8 +246,8 @@ export class Subscriptions {
 
   #suspendIfIdle(number: number): boolean {
     const reader = this.#readers.get(number)!
-    if (!reader.isDurable || reader.hasLoop || !this.#full.has(number) || this.#readers.size === 1)
-      return false
+    if (!reader.isDurable || reader.hasLoop || !this.#full.has(number)) return false
+    if (this.#readers.size === 1 && !reader.handle.isRetired) return false
     if (!reader.isReady || reader.isInHistory) return false
     this.#full.delete(number)
     reader.isSuspended = true
@@ -222,7 +261,8 @@ export class Subscriptions {
   #remove(number: number, error?: Error): void {
     const reader = this.#readers.get(number)
     if (reader === undefined) return
-    const { queue, subscription } = reader
+    const { queue, handle } = reader
+    const { subscription } = handle
     this.#readers.delete(number)
     this.#full.delete(number)
     for (const filter of subscription.filters) {
@@ -233,7 +273,7 @@ export class Subscriptions {
     this.#queuesByTopic.clear()
     queue.end(error)
     this.#needs.onFull(queue, false)
-    subscription.over(error ?? new Error('the subscription has ended'))
+    handle.end(error ?? new Error('the subscription has ended'))
     this.#needs.onEnded(subscription.filters, number)
   }
 
@@ -242,8 +282,8 @@ export class Subscriptions {
     if (queues !== undefined) return queues
     queues = [...this.#readers.values()]
       .filter(
-        ({ subscription, hasBegun }) =>
-          hasBegun && subscription.filters.some((each) => filterMatches(each, topic)),
+        ({ handle, hasBegun }) =>
+          hasBegun && handle.subscription.filters.some((each) => filterMatches(each, topic)),
       )
       .map(({ queue }) => queue)
     if (this.#queuesByTopic.size >= maxCachedTopics) this.#queuesByTopic.clear()
