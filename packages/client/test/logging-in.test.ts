@@ -36,6 +36,7 @@ test("the first login requests the client's features and names no session", (t) 
         'rooms',
         'properties',
         'retained',
+        'progress',
       ],
       versions: [1, 1],
       ackLevel: 'held',

@@ -216,6 +216,11 @@ export class LineConnection implements TurnReader {
     return this.#socket.bytesRead
   }
 
+  /** How much of an incomplete line has arrived. */
+  get partialBytes(): number {
+    return (this.#splitter.partialBytes ?? 0) + (this.#framing?.partialBytes ?? 0)
+  }
+
   /** Writes encoded, newline-terminated lines. The buffer is not copied, so do not change it afterwards. */
   write(lines: Uint8Array): void {
     if (this.#closed) return

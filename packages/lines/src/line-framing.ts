@@ -9,6 +9,8 @@ export interface LineFraming {
   readonly flaw: string | undefined
   /** The other end has said that it will send no more. */
   readonly hasEnded: boolean
+  /** Roughly how much of an incomplete message has arrived. Control frames do not count. */
+  readonly partialBytes?: number
   /** Frames the lines. The result is cached within a turn, so that one buffer can be written to many connections. */
   wrap(lines: Uint8Array): Uint8Array
   /** Returns the close frame. */

@@ -14,6 +14,8 @@ export interface Splitter {
   end(): Buffer[]
   /** An error message for the peer. Once it is set, all further input is discarded. */
   readonly flaw: string | undefined
+  /** How much of an incomplete line has arrived. */
+  readonly partialBytes?: number
 }
 
 const lineFeed = 0x0a
@@ -47,6 +49,10 @@ export class LineSplitter implements Splitter {
 
   get flaw(): string | undefined {
     return this.#error
+  }
+
+  get partialBytes(): number {
+    return this.#pieceBytes
   }
 
   /** Whether the next byte begins a line. */

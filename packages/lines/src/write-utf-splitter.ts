@@ -22,6 +22,10 @@ export class WriteUtfSplitter implements Splitter {
     return this.#error
   }
 
+  get partialBytes(): number {
+    return this.#pieceBytes
+  }
+
   push(chunk: Buffer): Buffer[] {
     if (this.#error !== undefined) return []
     this.#pieces.push(chunk)

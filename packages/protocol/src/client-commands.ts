@@ -27,6 +27,7 @@ export const features = [
   'rooms',
   'properties',
   'retained',
+  'progress',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -338,6 +339,11 @@ export type ServerCommand =
       readonly ticket?: string
       /** The login expires after this time, unless it is renewed. Requires the `renewal` feature. */
       readonly expiresInMs?: number
+      /**
+       * The server disconnects a client that sends nothing for this long, and sends PING within three quarters of it.
+       * Requires the `progress` feature.
+       */
+      readonly silenceLimitMs?: number
       /** The cluster is in strict mode, and so supports `ifLast`. Sent to clients that use at least one feature. */
       readonly strict?: boolean
       /** The agreed protocol version. Sent to clients that use at least one feature. */
@@ -587,6 +593,11 @@ export type ServerCommand =
   | { readonly command: 'PONG'; readonly nonce?: number }
   /** A liveness check after a long silence. Sent to clients that use at least one feature. */
   | { readonly command: 'PING' }
+  /**
+   * More of an incomplete line has arrived. `id` is the last message that has arrived whole, or 0. Requires the
+   * `progress` feature.
+   */
+  | { readonly command: 'PROGRESS'; readonly id: number }
 
 export interface ActivityBroadcast {
   readonly command: 'ACTIVITY_BROADCAST'

@@ -36,7 +36,12 @@ import { ignoreError, refuseSocket } from './refuse-socket.js'
 import type { HandshakeLimits } from './tls-handshakes.js'
 import { SharedTextFrame } from './web-socket-frame.js'
 import { WebSocketFraming } from './web-socket-framing.js'
-import { answerHandshake, asksForWebSocket, mqttSubprotocolOf } from './web-socket-handshake.js'
+import {
+  answerHandshake,
+  asksForWebSocket,
+  mqttSubprotocolOf,
+  splitSubprotocolOf,
+} from './web-socket-handshake.js'
 import { startPinging } from './web-socket-pings.js'
 
 export interface SharedPortHandlers {
@@ -149,6 +154,7 @@ export class SharedPort {
   readonly #bursts = new AcceptBursts(this.#turns)
   /** Frame caches shared by all WebSocket clients. */
   readonly #textFrame = new SharedTextFrame()
+  readonly #splitTextFrame = new SharedTextFrame('split-text')
   readonly #binaryFrame = new SharedTextFrame('binary')
 
   private constructor(options: SharedPortOptions, handlers: SharedPortHandlers) {
@@ -398,7 +404,8 @@ export class SharedPort {
     socket.on('error', ignoreError)
     if (socket.destroyed) return
     const mqtt = this.#handlers.onMqtt && mqttSubprotocolOf(request)
-    const answer = answerHandshake(request, mqtt)
+    const split = splitSubprotocolOf(request)
+    const answer = answerHandshake(request, mqtt ?? split)
     const info = typeof answer === 'string' ? this.#handlers.whyNoWebSocket?.(request) : undefined
     const refusal =
       typeof answer !== 'string'
@@ -413,7 +420,11 @@ export class SharedPort {
     const maxMqttMessageBytes = Math.max(maxFinishedLineBytes, this.#options.mqttMaxPacketBytes ?? 0)
     const framing =
       mqtt === undefined
-        ? new WebSocketFraming(socket, this.#textFrame, this.#options.maxLineBytes)
+        ? new WebSocketFraming(
+            socket,
+            split === undefined ? this.#textFrame : this.#splitTextFrame,
+            this.#options.maxLineBytes,
+          )
         : new WebSocketFraming(socket, this.#binaryFrame, maxMqttMessageBytes)
     this.#takeClient(
       socket,

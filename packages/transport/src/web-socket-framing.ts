@@ -70,6 +70,10 @@ export class WebSocketFraming implements LineFraming {
     return this.#hasEnded
   }
 
+  get partialBytes(): number {
+    return this.#receiver.partialBytes
+  }
+
   unwrap(bytes: Buffer): Buffer | undefined {
     if (this.#error !== undefined || this.#hasEnded) return undefined
     this.#receiver.take(bytes)

@@ -5,6 +5,8 @@ import type { Refusal } from './refuse-socket.js'
 
 /** The WebSocket subprotocol for JSON lines (docs/reference/client-protocol.md). */
 export const subprotocol = 'jwp.v1'
+/** The same, except that the server may continue a line in its next message. */
+const splitSubprotocol = 'jwp.v1.split'
 /** The GUID that RFC 6455 defines for Sec-WebSocket-Accept. */
 const standardSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 /** Paths accepted for MQTT besides `/`: the defaults of MQTT clients and of other brokers. */
@@ -28,12 +30,16 @@ const offeredBy = ({ headers }: IncomingMessage): string[] | undefined =>
 export const mqttSubprotocolOf = (request: IncomingMessage): string | undefined =>
   offeredBy(request)?.find((name) => name === 'mqtt' || name === 'mqttv3.1')
 
+/** Undefined: the client needs whole lines. */
+export const splitSubprotocolOf = (request: IncomingMessage): string | undefined =>
+  offeredBy(request)?.find((name) => name === splitSubprotocol)
+
 /** The 101 response's headers, or the reason to refuse the upgrade. */
 export function answerHandshake(request: IncomingMessage, chosen = subprotocol): string | HttpRefusal {
   const { headers, url = '/' } = request
   const path = url.split('?', 1)[0]
   const key = headers['sec-websocket-key'] ?? ''
-  if (path !== '/' && (!mqttPaths.includes(path!) || chosen === subprotocol))
+  if (path !== '/' && (!mqttPaths.includes(path!) || chosen.startsWith(subprotocol)))
     return { status: '404 Not Found', info: 'the WebSocket endpoint is at the path /' }
   if (headers['sec-websocket-version'] !== '13')
     return { status: '426 Upgrade Required', info: 'only WebSocket version 13 is supported' }

@@ -12,6 +12,9 @@ const bytesPerChunk = 512
 /** Frames that one message may come in. */
 const maxFragmentCount = 256
 
+/** The header and mask of a client's control frame. */
+const controlHeadBytes = 6
+
 interface ReceiverOptions {
   readonly isServer: true
   readonly maxPayload: number
@@ -37,6 +40,8 @@ export interface ReceiverHandlers {
 export interface Receiver {
   /** Parses the bytes, and calls the handlers synchronously. */
   take(bytes: Buffer): void
+  /** The bytes of an incomplete message, except those that came in one call with the end of the previous message. */
+  readonly partialBytes: number
 }
 
 export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers): Receiver {
@@ -47,12 +52,19 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
     maxFragments: maxFragmentCount,
     skipUTF8Validation: true,
   })
+  let partialBytes = 0
+  const discount = ({ length }: Buffer): void => {
+    partialBytes = Math.max(0, partialBytes - controlHeadBytes - length)
+  }
   receiver.on('message', (data: Buffer, isBinary: boolean) => {
+    partialBytes = 0
     handlers.onMessage(data, isBinary)
   })
   receiver.on('ping', (data: Buffer) => {
+    discount(data)
     handlers.onPing(data)
   })
+  receiver.on('pong', discount)
   receiver.on('conclude', () => {
     handlers.onEnd()
   })
@@ -62,7 +74,11 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
   return {
     // Call `_write` directly, since the stream interface would report errors asynchronously.
     take: (bytes) => {
+      partialBytes += bytes.length
       receiver._write(bytes, 'binary', taken)
+    },
+    get partialBytes() {
+      return partialBytes
     },
   }
 }

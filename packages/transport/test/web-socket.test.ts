@@ -94,6 +94,43 @@ test('pings work in both directions, and a ping flood from a client that does no
   t.true(most < 100_000, `${most} bytes`)
 })
 
+for (const offered of [['jwp.v1'], ['jwp.v1', 'jwp.v1.split']])
+  test(`a large write arrives in short messages, which split a line only by agreement: ${offered.join()}`, async (t) => {
+    const long = `${'€😀'.repeat(5_000)}\n`
+    const text = `${'short\n'.repeat(3_000)}${long}last\n`
+    const { port } = await webPort(t, {}, { onLines: (connection) => connection.write(Buffer.from(text)) })
+    const socket = new WebSocket(`ws://${localhost}:${port}/`, offered)
+    t.teardown(() => socket.terminate())
+    const messages: string[] = []
+    socket.on('message', (data: Buffer) => messages.push(data.toString()))
+    await until(() => messages.at(-1)?.endsWith('last\n') === true)
+    t.is(socket.protocol, offered.at(-1)!)
+    t.true(messages.join('') === text)
+    const isSplit = offered.length > 1
+    t.deepEqual(
+      messages.filter((message) => Buffer.byteLength(message) > 8_192),
+      isSplit ? [] : [long],
+    )
+    t.is(
+      messages.every((message) => message.endsWith('\n')),
+      !isSplit,
+    )
+  })
+
+test('an incomplete WebSocket message is measured, and control frames are not', async (t) => {
+  let connection: LineConnection | undefined
+  const { port } = await webPort(t, {}, { onLines: (given) => (connection = given) })
+  const client = new RawClient(t, port)
+  await client.write(handshakeOf(), clientFrame('', { opcode: 10 }), clientFrame('hello', { opcode: 9 }))
+  await until(() => framesIn(client.bytes).length === 1)
+  t.is(connection!.partialBytes, 0)
+  const frame = clientFrame('1'.repeat(100))
+  await client.write(frame.subarray(0, 50))
+  await until(() => connection!.partialBytes === 50)
+  await client.write(frame.subarray(50))
+  await until(() => connection!.partialBytes === 0)
+})
+
 const tooLong = 1_000
 const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, code: string])[] = [
   [

@@ -1,9 +1,11 @@
 /** The browser implementation of the client's platform functions. `../shell/platform.ts` is the one for Node. */
 import type { AlarmClock } from '@jwp/protocol'
 import type { DialOutcome, DialPlan } from '../shell/server-connection.js'
-import { WebSocketConnection } from './web-socket-connection.js'
+import { splitSubprotocol, WebSocketConnection } from './web-socket-connection.js'
 
 export { EventEmitter } from './event-emitter.js'
+
+export const isPage: boolean = true
 
 /** The longest delay that `setTimeout` accepts. */
 const longestTimerMs = 2_147_483_647
@@ -51,8 +53,8 @@ export function backgroundTimeout(waitMs: number, call: () => void): () => void 
 }
 
 /**
- * Calls back when the device comes online or the page becomes visible, since its timers may have been suspended.
- * Returns a function that removes the listeners.
+ * Calls back when the device comes online, or the page thaws or becomes visible, since its timers may have been
+ * suspended. Returns a function that removes the listeners.
  */
 export function onReconnectHint(call: () => void): () => void {
   if (typeof addEventListener === 'undefined') return () => undefined
@@ -65,6 +67,7 @@ export function onReconnectHint(call: () => void): () => void {
       if (document.visibilityState === 'visible') call()
     }
     document.addEventListener('visibilitychange', onVisibilityChange, { signal })
+    document.addEventListener('resume', call, { signal })
   }
   return () => {
     ended.abort()
@@ -99,7 +102,10 @@ export function dialServer(
   outcome: DialOutcome,
 ): { cancel(): void } {
   const host = hostname.includes(':') ? `[${hostname}]` : hostname
-  const socket = new WebSocket(url ?? `${tls ? 'wss' : 'ws'}://${host}:${port}/`, 'jwp.v1')
+  const socket = new WebSocket(url ?? `${tls ? 'wss' : 'ws'}://${host}:${port}/`, [
+    'jwp.v1',
+    splitSubprotocol,
+  ])
   socket.onopen = () => {
     socket.onclose = null
     outcome.onOpen(new WebSocketConnection(socket))

@@ -44,7 +44,7 @@ import { Subscribing } from './subscribing.js'
 
 export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #time = { nowMs: 0 }
-  readonly #outbox = new Outbox()
+  readonly #outbox = new Outbox(({ command }) => this.#liveness.wrote(command, this.#time.nowMs))
   readonly #retryBudget = new RetryBudget()
   readonly #readFlow = new ReadFlow()
   readonly #windowCredit: WindowCredit
@@ -68,7 +68,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   constructor(options: ClientOptions) {
     this.#windowCredit = new WindowCredit(options.window)
-    this.#liveness = new Liveness(options.limits)
+    this.#liveness = new Liveness(options)
     this.#own = new OwnMessages(options.limits)
     const ownSecret = (this.#ownSecret = new OwnSecret({
       options,
@@ -183,6 +183,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#removals.flush(this.isOnline && !this.#closing.hasLoggedOut)
     this.#adjustReading()
     this.#returnCredit()
+    this.#showLife()
     this.#requestedDeadlineMs = this.nextDeadlineMs()
     return this.#outbox.take()
   }
@@ -222,6 +223,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#onReconnectHint()
+      case 'progress':
+        return this.#liveness.heard(this.#time.nowMs)
       case 'command':
         return this.#command(input.value, input.bytes ?? 0)
       case 'consumer':
@@ -276,8 +279,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   #command(value: unknown, bytes: number): void {
     if (!this.#search.isConnected) return
-    this.#liveness.heard(this.#time.nowMs)
     const command = commandOf(value)
+    this.#liveness.heard(this.#time.nowMs, command?.name)
     if (command === undefined) return this.#search.leave('it does not speak the protocol')
     const { name, fields } = command
     if (this.#closing.hasLoggedOut && name !== 'REDIRECT')
@@ -337,6 +340,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#presence.listed(onlineListOf(fields))
       case 'PING':
         return this.#pong(fields)
+      case 'PONG':
+        return this.#liveness.answered(fields['nonce'], this.#time.nowMs)
+      case 'PROGRESS':
+        return this.#publishing.uploading(fields)
       case 'LOGIN_SUCCESS':
         this.#login.succeeded(fields)
         return this.#closing.advance()
@@ -370,8 +377,14 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#renewal.tick()
     if (!this.#search.isOnline) return
     const verdict = this.#liveness.verdict(this.#time.nowMs)
-    if (verdict?.is === 'ping') this.#outbox.send({ command: 'PING' })
+    if (verdict?.is === 'ping')
+      this.#outbox.send({ command: 'PING', ...(verdict.nonce && { nonce: verdict.nonce }) })
     else if (verdict?.is === 'leave') this.#search.leave(verdict.why)
+  }
+
+  /** The server's PING may be queued behind a long download, so it is answered in advance. */
+  #showLife(): void {
+    if (this.#liveness.owesLife && this.isOnline && !this.#closing.hasLoggedOut) this.#pong({})
   }
 
   /** Skips the current wait: tries the next server if offline, or pings the current one if online. */

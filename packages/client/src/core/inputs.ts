@@ -60,6 +60,8 @@ export type ClientInput =
   | { readonly type: 'disconnected'; readonly info?: string | undefined }
   /** A hint that servers may be reachable again, or that the process was suspended. It ends any reconnect backoff. */
   | { readonly type: 'way-back' }
+  /** Part of a line has arrived. */
+  | { readonly type: 'progress' }
   /**
    * One parsed line from the server, which may be any JSON value. `bytes` is its length, used to bound the receive
    * queue.

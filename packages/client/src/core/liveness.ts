@@ -1,31 +1,74 @@
 /**
- * Detects an unresponsive server: it must send something regularly, and must commit what the client publishes. Silence
- * does not count while this process is suspended or the socket is paused.
+ * Detects an unresponsive server: it must send something regularly, and must commit what the client publishes. Part of a
+ * line counts as life. Silence does not count while this process is suspended or the socket is paused.
  */
-import type { ClientLimits } from './options.js'
+import type { ClientCommand } from '@jwp/protocol'
+import type { ClientLimits, ClientOptions } from './options.js'
 
-/** A timer that fires this late means that the process was suspended. */
+/** A timer that fires this late means that the process was suspended, or that its timers are throttled. */
 const lateMs = 500
 /** A paused client cannot see the server's PINGs, so it sends its own at this interval. */
 const pausedPingEveryMs = 5_000
 /** A PING is given this many round trips, as on server links: each TCP retransmission costs at least one. */
 const roundTripsPerPing = 4
+/** Longer than a server waits by default (22.5 s), so that one exchange serves both sides. */
+const restingPingEveryMs = 24_000
+/** Outlasts a stall of 4 s, and the TCP retransmission timeout that follows it. */
+const restingPongWaitMs = 8_000
+/** The heartbeat timeout assumed of a server that does not tell its own. */
+const usualServerLimitMs = 30_000
+/** A download extends the wait for an acknowledgement up to this. */
+const maxAckWaitMs = 300_000
 
-export type Verdict = { readonly is: 'ping' } | { readonly is: 'leave'; readonly why: string }
+export type Verdict =
+  { readonly is: 'ping'; readonly nonce?: number } | { readonly is: 'leave'; readonly why: string }
+
+/** The wait for the next acknowledgement, while messages are in flight. */
+interface AckWait {
+  readonly sinceMs: number
+  untilMs: number
+  restarts: number
+  /** The download has caught up, and has not brought the acknowledgement. */
+  isInVain: boolean
+  /** The nonce of the first PING that was sent to find out whether the acknowledgement is queued behind a download. */
+  firstNonce: number | undefined
+}
 
 export class Liveness {
   readonly #limits: ClientLimits
+  readonly #rests: boolean
+  /**
+   * How often late timers may restart one timeout. Throttled timers are always late, so without a limit they would never
+   * time out.
+   */
+  readonly #maxRestarts: number
+  #restarts = 0
   #heardMs = 0
+  /** When something other than a heartbeat last arrived. */
+  #downloadMs = -Infinity
+  #wroteMs = 0
+  /** Since when neither side has sent anything, apart from this client's PINGs. */
+  #quietMs = 0
+  /** When the client first sent a request since it last heard from the server. */
+  #askedMs: number | undefined
   #pingedMs: number | undefined
-  /** Since when messages have been in flight without any being acknowledged. */
-  #waitingMs: number | undefined
+  #ackWait: AckWait | undefined
+  #nonce = 0
   #isPaused = false
   /** While paused: when the last PING was sent. */
   #pausedPingMs = 0
   #roundTripMs = 0
+  #serverLimitMs: number | undefined
 
-  constructor(limits: ClientLimits) {
+  constructor({ limits, restsWhenIdle = false }: Pick<ClientOptions, 'limits' | 'restsWhenIdle'>) {
     this.#limits = limits
+    this.#rests = restsWhenIdle
+    this.#maxRestarts = restsWhenIdle ? 1 : 3
+  }
+
+  /** Whether the client has only been receiving for so long that the server may soon time it out. */
+  get owesLife(): boolean {
+    return this.#downloadMs - this.#wroteMs >= (this.#serverLimitMs ?? usualServerLimitMs) / 2
   }
 
   /** The time that the connection took to open is the estimate of its round trip. */
@@ -33,24 +76,50 @@ export class Liveness {
     this.#roundTripMs = tookMs
   }
 
-  /** Resets the timeouts for a new connection. */
-  begin(nowMs: number): void {
+  /** Resets the timeouts for a new connection. `serverLimitMs` is the server's heartbeat timeout, if known. */
+  begin(nowMs: number, serverLimitMs: number | undefined): void {
     this.heard(nowMs)
-    this.#waitingMs = undefined
+    this.#wroteMs = nowMs
+    this.#ackWait = undefined
+    this.#serverLimitMs = serverLimitMs
   }
 
-  heard(nowMs: number): void {
-    this.#heardMs = nowMs
-    this.#pingedMs = undefined
+  /** Records a command from the server, or without a name any other input. */
+  heard(nowMs: number, name?: string): void {
+    this.#heardMs = this.#quietMs = nowMs
+    this.#askedMs = this.#pingedMs = undefined
+    this.#restarts = 0
+    if (name !== 'PING' && name !== 'PONG' && name !== 'PROGRESS') this.#downloadMs = nowMs
   }
 
+  /** Records any command to the server. */
+  wrote(name: ClientCommand['command'], nowMs: number): void {
+    this.#wroteMs = nowMs
+    if (!this.#rests || name === 'PING') return
+    // This postpones the server's PING, unless that is overdue already.
+    if (nowMs < this.#overdueMs()) this.#quietMs = nowMs
+    if (name !== 'PONG' && name !== 'DELIVERED' && name !== 'RECEIVED') this.#askedMs ??= nowMs
+  }
+
+  /** Records a message that the server must acknowledge. */
   sent(nowMs: number): void {
-    this.#waitingMs ??= nowMs
+    if (this.#ackWait === undefined) this.progressed(true, nowMs)
   }
 
-  /** Records an acknowledgement. `isInFlight` tells whether other messages are still unacknowledged. */
+  /** Records an acknowledgement, or progress of an upload. `isInFlight` tells whether messages are unacknowledged. */
   progressed(isInFlight: boolean, nowMs: number): void {
-    this.#waitingMs = isInFlight ? nowMs : undefined
+    const untilMs = nowMs + this.#limits.ackWaitMs
+    this.#ackWait = isInFlight
+      ? { sinceMs: nowMs, untilMs, restarts: 0, isInVain: false, firstNonce: undefined }
+      : undefined
+  }
+
+  /** Records a PONG. If its PING was sent after the acknowledgement was due, that cannot be on its way any more. */
+  answered(nonce: unknown, nowMs: number): void {
+    const wait = this.#ackWait
+    if (wait?.firstNonce === undefined || typeof nonce !== 'number' || nonce < wait.firstNonce) return
+    wait.untilMs = nowMs
+    wait.isInVain = true
   }
 
   /** Suspends the timeouts while the socket is not being read. */
@@ -61,34 +130,41 @@ export class Liveness {
 
   resume(nowMs: number): void {
     this.#isPaused = false
-    this.#restartTimeouts(nowMs)
+    this.heard(nowMs, 'PONG')
+    this.progressed(this.#ackWait !== undefined, nowMs)
   }
 
   /**
-   * Call before each input, with the last requested deadline as `promisedMs`. If that is long past, the process was
-   * suspended, and the timeouts restart.
+   * Call before each input, with the last requested deadline as `promisedMs`. If that is long past, the server's answers
+   * may be unread in the socket, so the timeouts restart.
    */
   wake(promisedMs: number | undefined, nowMs: number): void {
-    if (promisedMs !== undefined && nowMs - promisedMs > lateMs) this.#restartTimeouts(nowMs)
+    if (promisedMs === undefined || nowMs - promisedMs <= lateMs) return
+    const wait = this.#ackWait
+    if (wait !== undefined && wait.restarts++ < this.#maxRestarts)
+      wait.untilMs = nowMs + this.#limits.ackWaitMs
+    // A resting client that has yet to ping does so at once.
+    if ((this.#rests && this.#pingedMs === undefined) || this.#restarts++ >= this.#maxRestarts) return
+    this.#heardMs = nowMs
+    this.#pingedMs = this.#rests ? nowMs : undefined
   }
 
   nextDeadlineMs(): number {
-    const pingDueMs = this.#isPaused ? this.#pausedPingMs + pausedPingEveryMs : Infinity
-    return Math.min(this.#silenceDeadlineMs(), this.#ackDeadlineMs(), pingDueMs)
+    if (this.#isPaused) return this.#pausedPingMs + pausedPingEveryMs
+    return Math.min(this.#silenceDeadlineMs(), this.#overdueMs(), this.#ackWait?.untilMs ?? Infinity)
   }
 
   /** The action that is due now, if any: ping the server or leave it. */
   verdict(nowMs: number): Verdict | undefined {
-    const { ackWaitMs, pingEveryMs } = this.#limits
-    if (nowMs >= this.#ackDeadlineMs())
-      return { is: 'leave', why: `no message was committed within ${ackWaitMs} ms` }
-    if (this.#isPaused && nowMs >= this.#pausedPingMs + pausedPingEveryMs) {
+    if (nowMs < this.nextDeadlineMs()) return undefined
+    if (this.#isPaused) {
       this.#pausedPingMs = nowMs
       return { is: 'ping' }
     }
-    if (nowMs < this.#silenceDeadlineMs()) return undefined
-    if (this.#pingedMs !== undefined)
-      return { is: 'leave', why: `heartbeat timeout after ${pingEveryMs + this.#pongWaitMs()} ms` }
+    if (nowMs >= this.#overdueMs()) return heartbeatTimeout(this.#overdueMs() - this.#quietMs)
+    if (this.#ackWait !== undefined && nowMs >= this.#ackWait.untilMs)
+      return this.#ackIsLate(this.#ackWait, nowMs)
+    if (this.#pingedMs !== undefined) return heartbeatTimeout(this.#pingAfterMs() + this.#pongWaitMs())
     this.#pingedMs = nowMs
     return { is: 'ping' }
   }
@@ -103,27 +179,50 @@ export class Liveness {
     return true
   }
 
+  /** During a download, the acknowledgement may be queued behind it. A PONG would be queued behind both. */
+  #ackIsLate(wait: AckWait, nowMs: number): Verdict {
+    const { ackWaitMs } = this.#limits
+    const isDownloading = nowMs - this.#downloadMs < Math.min(ackWaitMs, this.#pongWaitMs())
+    if (!isDownloading || wait.isInVain || nowMs - wait.sinceMs >= maxAckWaitMs)
+      return { is: 'leave', why: `no message was committed within ${ackWaitMs} ms` }
+    const nonce = ++this.#nonce
+    wait.firstNonce ??= nonce
+    wait.untilMs = nowMs + ackWaitMs
+    return { is: 'ping', nonce }
+  }
+
   #silenceDeadlineMs(): number {
-    if (this.#isPaused) return Infinity
-    if (this.#pingedMs === undefined) return this.#heardMs + this.#limits.pingEveryMs
     // The timeout runs from the PING, since an idle server need not send anything.
-    return this.#pingedMs + this.#pongWaitMs()
+    if (this.#pingedMs !== undefined) return this.#pingedMs + this.#pongWaitMs()
+    return (this.#askedMs ?? this.#heardMs) + this.#pingAfterMs()
+  }
+
+  /**
+   * When the server's own PING is overdue. This needs no PING of ours, and no excuse for late timers, so that a hidden
+   * tab with one timer a minute redials at its first.
+   */
+  #overdueMs(): number {
+    if (!this.#rests || this.#serverLimitMs === undefined) return Infinity
+    return this.#quietMs + Math.max(restingPingEveryMs, 0.75 * this.#serverLimitMs) + this.#pongWaitMs()
+  }
+
+  #pingAfterMs(): number {
+    return this.#rests && this.#askedMs === undefined ? restingPingEveryMs : this.#limits.pingEveryMs
   }
 
   #pongWaitMs(): number {
     const { pingEveryMs, silenceLimitMs, connectAtMostMs } = this.#limits
     // Capped, since a slow connect may have other causes than distance.
     const forDistanceMs = Math.min(Math.ceil(roundTripsPerPing * this.#roundTripMs), connectAtMostMs)
-    return Math.max(pingEveryMs, silenceLimitMs - pingEveryMs, forDistanceMs)
-  }
-
-  #ackDeadlineMs(): number {
-    if (this.#isPaused || this.#waitingMs === undefined) return Infinity
-    return this.#waitingMs + this.#limits.ackWaitMs
-  }
-
-  #restartTimeouts(nowMs: number): void {
-    this.heard(nowMs)
-    if (this.#waitingMs !== undefined) this.#waitingMs = nowMs
+    return Math.max(
+      this.#rests ? restingPongWaitMs : pingEveryMs,
+      silenceLimitMs - pingEveryMs,
+      forDistanceMs,
+    )
   }
 }
+
+const heartbeatTimeout = (afterMs: number): Verdict => ({
+  is: 'leave',
+  why: `heartbeat timeout after ${afterMs} ms`,
+})

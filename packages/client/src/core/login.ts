@@ -195,7 +195,7 @@ export class Login {
     progress.begin(welcome.lineage, resumed || hasLost, welcome.cursors !== undefined)
     search.learned(welcome.servers)
     search.loggedIn(phase)
-    this.#needs.liveness.begin(this.#needs.time.nowMs)
+    this.#needs.liveness.begin(this.#needs.time.nowMs, welcome.silenceLimitMs)
     this.#needs.windowCredit.begin()
     if (welcome.hasTopics && options.window !== undefined) this.#needs.readFlow.openWindow()
     // Part of the backlog expired while the client was offline.

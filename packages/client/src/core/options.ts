@@ -35,6 +35,11 @@ export interface ClientOptions {
    * what it has handled.
    */
   readonly cursors?: boolean
+  /**
+   * The client may run on a battery and with throttled timers, as a page does (default: false). It pings rarely while it
+   * is idle, and waits longer for the answer. Only a client that has sent a request uses `pingEveryMs`.
+   */
+  readonly restsWhenIdle?: boolean
   /** The random seed for backoff jitter. */
   readonly seed: number
   readonly limits: ClientLimits
@@ -66,17 +71,24 @@ export interface ClientLimits {
   readonly maxPublishers: number
   /**
    * The client fails over if its oldest message is not logged within this many milliseconds. A lower value causes
-   * needless failovers while the tree heals.
+   * needless failovers while the tree heals. The wait is extended while the message is still being uploaded, or its
+   * acknowledgement may be queued behind a download. Default: 5,000, or 10,000 in a browser.
    */
   readonly ackWaitMs: number
-  /** Idle time before the client sends a PING, in milliseconds. */
+  /**
+   * Idle time before the client sends a PING, in milliseconds. Unless this or `silenceLimitMs` is set, an idle browser
+   * pings after 24 s and waits 8 s for the answer.
+   */
   readonly pingEveryMs: number
   /**
    * The client fails over after this many milliseconds of silence; at least twice `pingEveryMs`. On a high-latency link
    * it is longer: a PING is given four round trips, up to `connectAtMostMs`.
    */
   readonly silenceLimitMs: number
-  /** The connect timeout, in milliseconds. It is extended for a server with a high latency. */
+  /**
+   * The connect timeout, in milliseconds. It is extended for a server with a high latency. Unless this or
+   * `connectAtMostMs` is set, a browser starts at 3 s and goes up to 8 s.
+   */
   readonly connectWithinMs: number
   /**
    * The upper bound of the connect timeout, in milliseconds. Raise it for round trips above a second; lower it to skip

@@ -4,7 +4,12 @@ import type { ClientEffect, ClientEvent } from './effects.js'
 import type { Ticket } from './inputs.js'
 
 export class Outbox {
+  readonly #onSend: (command: ClientCommand) => void
   #effects: ClientEffect[] = []
+
+  constructor(onSend: (command: ClientCommand) => void = () => undefined) {
+    this.#onSend = onSend
+  }
 
   get pending(): readonly ClientEffect[] {
     return this.#effects
@@ -16,6 +21,7 @@ export class Outbox {
 
   send(command: ClientCommand): void {
     this.#effects.push({ type: 'send', command })
+    this.#onSend(command)
   }
 
   report(event: ClientEvent): void {

@@ -144,6 +144,10 @@ export class OwnMessages {
     return this.#sentUpTo > this.#loggedUpTo
   }
 
+  get loggedUpTo(): number {
+    return this.#loggedUpTo
+  }
+
   /** Queues a message. Returns false if the queue is full. */
   add(message: OwnMessage): boolean {
     const { windowSize, maxWaiting, maxWaitingBytes } = this.#limits

@@ -159,6 +159,12 @@ export class Publishing {
     if (isCount(id) && known !== undefined) this.reached(known, id, messagePlacesOf(fields))
   }
 
+  /** Handles PROGRESS. It explains a missing acknowledgement only if every message that has arrived whole is logged. */
+  uploading({ id }: Fields): void {
+    const { own, liveness, time } = this.#needs
+    if (isCount(id) && id <= own.loggedUpTo) liveness.progressed(own.isInFlight, time.nowMs)
+  }
+
   /** Handles NOT_PUBLISHED. The server holds back later messages until the refused id is withdrawn. */
   refused(fields: Fields): void {
     const refusal = refusalOf(fields)

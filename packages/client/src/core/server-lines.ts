@@ -57,6 +57,8 @@ export interface Welcome {
   readonly hasProperties?: true
   readonly hasRetained?: true
   readonly isStrict?: true
+  /** The server's heartbeat timeout for this client, if it has told it. */
+  readonly silenceLimitMs?: number
   /** The number of backlog messages that expired before this login. */
   readonly missed: number
   /** The log index after which the expired messages start, or 0 if unknown. */
@@ -79,7 +81,7 @@ export interface OnlineList {
 
 /** Parses LOGIN_SUCCESS. Returns undefined if the server lacks the required session features. */
 export function welcomeOf(fields: Fields): Welcome | undefined {
-  const { username, session, publisher, expect, at, missed, missedAfter, features } = fields
+  const { username, session, publisher, expect, at, missed, missedAfter, features, silenceLimitMs } = fields
   const has = (feature: string): boolean => Array.isArray(features) && features.includes(feature)
   const lineage = lineageOf(fields['lineage'])
   if (typeof session !== 'string' || typeof publisher !== 'string' || lineage === undefined) return undefined
@@ -104,6 +106,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     ...(has('properties') && { hasProperties: true }),
     ...(has('retained') && { hasRetained: true }),
     ...(fields['strict'] === true && { isStrict: true }),
+    ...(isCount(silenceLimitMs) && { silenceLimitMs }),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
     places: messagePlacesOf(fields),

@@ -46,6 +46,7 @@ export function loginCommand(
       'rooms',
       'properties',
       'retained',
+      'progress',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

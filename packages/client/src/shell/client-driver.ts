@@ -213,6 +213,9 @@ export class ClientDriver {
           isHistory: end !== undefined && historyAtEnd.test(end),
         })
     }
+    line.onProgress = () => {
+      if (this.#connection === line) this.handle({ type: 'progress' })
+    }
     line.onClosed = () => {
       if (this.#connection === line) this.#lost()
     }
@@ -265,9 +268,11 @@ export class ClientDriver {
     if (this.#outgoing.length === 0) return
     const lines = this.#outgoing
     this.#outgoing = []
-    const text = `${lines.join('\n')}\n`
-    // A server rejects WebSocket messages longer than its line limit. A UTF-16 unit takes up to three bytes.
-    if (3 * text.length <= maxLineBytes) this.#connection?.send(text)
-    else for (const line of lines) this.#connection?.send(`${line}\n`)
+    const batchLength = this.#connection?.batchLength ?? maxLineBytes
+    for (let from = 0, to = 0; from < lines.length; from = to) {
+      let length = lines[to++]!.length
+      while (to < lines.length && (length += lines[to]!.length + 1) < batchLength) to++
+      this.#connection?.send(`${lines.slice(from, to).join('\n')}\n`)
+    }
   }
 }

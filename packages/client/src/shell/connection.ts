@@ -2,7 +2,7 @@
 import type { ClientTls } from '@jwp/lines'
 import { anonymous, inboxKindOf, visibleText, type Activity, type Endpoint } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
-import { defaultClientLimits, textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
+import { textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
 import { endpointsFrom } from './addresses.js'
 import { toPublicBroadcast, type Broadcast, type Payload } from './broadcast.js'
 import {
@@ -35,7 +35,8 @@ import { OpenPages, type HistoryPage } from './history.js'
 import type { HistoryOptions } from './history-options.js'
 import { emitGuarded, watchNewListeners } from './listeners.js'
 import { BadOption, LoginFailed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
-import { afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
+import { afterThisTurn, EventEmitter, isPage, randomSeed, randomText } from './platform.js'
+import { tuningOf } from './tuning.js'
 import { OpenSends, type Receipt } from './open-sends.js'
 import { wirePropertiesOf, type MessageProperties } from './properties.js'
 import { isRawPayload, rawActivityOf } from './raw-payload.js'
@@ -156,7 +157,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         resumes,
         cursors: true,
         seed: randomSeed(),
-        limits: { ...defaultClientLimits, ...options.limits },
+        ...tuningOf(isPage, options.limits),
       },
       dialTlsFrom(tls),
       (effect) => {

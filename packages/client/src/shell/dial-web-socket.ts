@@ -1,8 +1,9 @@
 /** Node's connection to a `ws://` or `wss://` URL. Its library is loaded when the first one is dialled. */
+import type { Socket as NetSocket } from 'node:net'
 import type { DialAttempt, DialTls } from '@jwp/lines'
 import { maxPlaceBytes } from '@jwp/protocol'
 import type { WebSocket } from 'ws'
-import type { DialOutcome, ServerConnection } from './server-connection.js'
+import { webSocketBatchLength, type DialOutcome, type ServerConnection } from './server-connection.js'
 
 /** A peer that does not answer our close frame must not keep the program alive. */
 const closeTimeoutMs = 2_000
@@ -20,9 +21,11 @@ export function dialWebSocket(url: string, tls: DialTls | undefined, outcome: Di
       const trust = tls && { secureContext: tls.context }
       const opening = (socket = new Socket(url, 'jwp.v1', { ...trust, perMessageDeflate: false }))
       opening.on('error', fail)
-      opening.once('open', () => {
-        isOver = true
-        outcome.onOpen(new NodeWebSocketConnection(opening))
+      opening.once('upgrade', ({ socket: stream }) => {
+        opening.once('open', () => {
+          isOver = true
+          outcome.onOpen(new NodeWebSocketConnection(opening, stream))
+        })
       })
     })
     .catch(fail)
@@ -38,6 +41,8 @@ class NodeWebSocketConnection implements ServerConnection {
   onValue: ServerConnection['onValue']
   onUnreadable: ServerConnection['onUnreadable']
   onClosed: ServerConnection['onClosed']
+  onProgress?: () => void
+  readonly batchLength = webSocketBatchLength
   readonly #socket: WebSocket
   /** Received lines, undispatched from index `#next` on. Undefined marks the end of the connection. */
   #lines: (string | undefined)[] = []
@@ -45,9 +50,17 @@ class NodeWebSocketConnection implements ServerConnection {
   #isPaused = false
   #isClosed = false
 
-  constructor(socket: WebSocket) {
+  /** @param stream the socket that carries the frames */
+  constructor(socket: WebSocket, stream: NetSocket) {
     this.#socket = socket
+    let hasCompleted = false
+    // This runs after the listener of `ws`, which has emitted the messages that the chunk completes.
+    stream.on('data', () => {
+      if (!hasCompleted) this.onProgress?.()
+      hasCompleted = false
+    })
     socket.on('message', (data: Buffer) => {
+      hasCompleted = true
       for (const line of data.toString().split('\n')) if (line !== '') this.#lines.push(line)
       this.#dispatch()
     })

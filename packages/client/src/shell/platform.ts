@@ -17,6 +17,9 @@ import type { DialOutcome, DialPlan, ServerConnection } from './server-connectio
 
 export { EventEmitter } from 'node:events'
 
+/** Whether the program runs in a browser, and so perhaps on a phone. */
+export const isPage: boolean = false
+
 export const alarmClock = nodeAlarmClock
 
 /** An unguessable random string. */
@@ -82,6 +85,9 @@ export function dialServer(
         connection.onValue = (value, bytes, text) => line.onValue?.(value, bytes, text)
         connection.onGarbled = (info, garbled) =>
           line.onUnreadable?.(info, garbled?.subarray(-maxPlaceBytes).toString())
+        connection.onRead = () => {
+          if (connection.partialBytes > 0) line.onProgress?.()
+        }
         connection.onClosed = () => line.onClosed?.()
         outcome.onOpen(line)
       },

@@ -6,8 +6,12 @@ export interface ServerConnection {
   onValue: ((value: unknown, bytes: number, line?: { toString(): string }) => void) | undefined
   /** Called for an unparseable line, with its last characters. `end` is undefined if the stream cannot continue. */
   onUnreadable: ((info: string, end: string | undefined) => void) | undefined
+  /** Called when part of a line has arrived. */
+  onProgress?: () => void
   /** Called when the server or the network closes the connection. */
   onClosed: (() => void) | undefined
+  /** `send` should get at most this many characters, unless they are one line. Default: 1,048,576. */
+  readonly batchLength?: number
   /** Sends newline-terminated lines. */
   send(lines: string): void
   /** Stops dispatching lines until `resume`. */
@@ -16,6 +20,9 @@ export interface ServerConnection {
   /** Closes the connection after flushing its output. */
   close(): void
 }
+
+/** A server handles nothing of a WebSocket message until it is complete, which takes long on a slow link. */
+export const webSocketBatchLength = 8_192
 
 /** The callbacks of a dial. Exactly one is called, asynchronously. */
 export interface DialOutcome {

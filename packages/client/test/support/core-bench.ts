@@ -22,6 +22,7 @@ export interface BenchOptions {
   readonly cursors?: boolean
   readonly window?: number
   readonly resumes?: SavedSession | undefined
+  readonly restsWhenIdle?: boolean
   readonly limits?: Partial<ClientLimits>
 }
 
@@ -50,6 +51,7 @@ export class CoreBench {
       holder: 'bench',
       resumes: options.resumes,
       seed: 7,
+      restsWhenIdle: options.restsWhenIdle ?? false,
       limits: { ...defaultClientLimits, ...options.limits },
     }
     this.core = new ClientCore(all)

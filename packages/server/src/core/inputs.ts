@@ -86,6 +86,13 @@ export type ServerInput =
   /** The client's send buffer is above its high-water mark: it reads the log at its own pace from now on. */
   | { readonly type: 'client-blocked'; readonly client: ClientId }
   | { readonly type: 'client-drained'; readonly client: ClientId }
+  /** More of an incomplete message has arrived: `bytes` in all, within `forMs`. */
+  | {
+      readonly type: 'client-progress'
+      readonly client: ClientId
+      readonly bytes: number
+      readonly forMs: number
+    }
   /** `--max-rate` has paused or resumed reading from the client. */
   | { readonly type: 'client-throttled'; readonly client: ClientId; readonly isOn: boolean }
   /** The incomplete input and unsent output of all clients exceed their limit by `excessBytes`. */

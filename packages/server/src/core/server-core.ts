@@ -274,6 +274,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
           input.publisher,
           input.beside && components.publisherOwners.ownerOf(input.beside),
         )
+      case 'client-progress':
+        return components.clients.progressed(input.client, input.bytes, input.forMs)
       case 'client-throttled':
         return components.clients.throttled(input.client, input.isOn)
       case 'client-blocked':

@@ -20,7 +20,7 @@ export type ClientConnection = Source & ClientTransport
 
 export type ClientTransport = {
   writeCommand(command: ServerCommand): void
-} & Partial<Pick<LineConnection, 'readBytes' | 'isReading' | 'onRead' | 'destroy'>> &
+} & Partial<Pick<LineConnection, 'readBytes' | 'partialBytes' | 'isReading' | 'onRead' | 'destroy'>> &
   Pick<
     LineConnection,
     | 'onEnded'

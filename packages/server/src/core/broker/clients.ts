@@ -13,7 +13,7 @@ import type { RoomMembers } from './rooms/room-members.js'
 import type { Logouts } from './presence/logouts.js'
 
 interface ClientsNeeds extends Logins {
-  readonly silence: Pick<SilentClients, 'heard' | 'opened'>
+  readonly silence: Pick<SilentClients, 'heard' | 'opened' | 'progressed'>
   readonly loginGate: Pick<LoginGate, 'holds' | 'isOpen' | 'wait'>
   readonly logouts: Pick<Logouts, 'begin' | 'socketClosed'>
   readonly roomMembers: Pick<RoomMembers, 'leaveAll' | 'request'>
@@ -84,6 +84,12 @@ export class Clients {
     return decisions.of(client) === undefined && publishing.publishLines(client, lines)
   }
 
+  /** More of an incomplete message has arrived: `bytes` in all, within `forMs`. */
+  progressed(id: ClientId, bytes: number, forMs: number): void {
+    const client = this.needs.sessions.get(id)
+    if (client !== undefined) this.needs.silence.progressed(client, bytes, forMs)
+  }
+
   /** Reports a protocol violation to the client and closes its connection. */
   reject(id: ClientId, info: string): void {
     const client = this.needs.sessions.get(id)
@@ -98,11 +104,13 @@ export class Clients {
     this.needs.capacity.ended(state)
   }
 
-  /** Resumes reading from a client whose send buffer has drained. */
+  /** Resumes reading from a client whose send buffer has drained. It is alive, although it could not be pinged. */
   drained(client: ClientId): void {
-    const { sessions, readFlow } = this.needs
+    const { sessions, readFlow, silence } = this.needs
     const state = sessions.get(client)
-    if (state !== undefined) readFlow.resume(state, 'not-reading')
+    if (state === undefined) return
+    if (state.features.isNegotiated) silence.heard(state)
+    readFlow.resume(state, 'not-reading')
   }
 
   /** While a client is throttled, the server causes its silence, so neither its connection nor its leases time out. */

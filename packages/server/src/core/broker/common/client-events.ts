@@ -21,6 +21,7 @@ interface LoggedIn extends Partial<OnlineUsers> {
   username?: string
   ticket?: string
   expiresInMs?: number
+  silenceLimitMs?: number
   features?: readonly Jwp.Feature[]
   version?: number
   session?: Jwp.SessionToken
@@ -89,4 +90,5 @@ export type ClientEvent = Readonly<
   | { type: 'rooms-reset' }
   | { type: 'jobs-missed'; id: number; total: number; known: number }
   | { type: 'ping' | 'pong'; nonce?: number }
+  | { type: 'upload-progressed'; id: number }
 >

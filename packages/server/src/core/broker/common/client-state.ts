@@ -136,6 +136,8 @@ export const noFeatures = {
   wantsPresence: false,
   wantsServers: false,
   wantsTickets: false,
+  /** The client is told that a long message of its own is still arriving, and the heartbeat timeout. */
+  wantsProgress: false,
   renewsLogin: false,
   /** After logging out, the client waits for confirmation that its offset is committed. */
   awaitsLogout: false,

@@ -1,14 +1,17 @@
 /**
  * Heartbeat timeout for dead connections, which the kernel takes minutes to report. A client that has negotiated
- * protocol extensions gets a ping after half the timeout, and any input counts as a reply. Paused clients are exempt,
- * as are all clients right after this process has stalled.
+ * protocol extensions gets a ping after half the timeout, and any input counts as a reply, even part of a message.
+ * Paused clients are exempt, as are all clients right after this process has stalled.
  */
-import type { ClientId } from '@jwp/protocol'
+import { refusal, type ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { DeliveryParts } from './parts.js'
 
 /** How many times all clients are checked per heartbeat timeout. */
 const checksPerTimeout = 4
+/** A message may take this many heartbeat timeouts to arrive, and longer at `minUploadBytesPerMs`. */
+const timeoutsPerUpload = 2
+const minUploadBytesPerMs = 1
 
 export class SilentClients {
   #nextCheckMs: number | undefined
@@ -26,6 +29,19 @@ export class SilentClients {
   heard(client: ClientState): void {
     client.heardMs = this.needs.time.nowMs
     client.isAsked = false
+  }
+
+  /** Part of a message counts as life, unless it trickles in so slowly that it could hold its buffer for ever. */
+  progressed(client: ClientState, bytes: number, forMs: number): void {
+    const { options, outbox, sessions, streams } = this.needs
+    const { id, features, session } = client
+    if (forMs > timeoutsPerUpload * options.timing.clientSilenceMs + bytes / minUploadBytesPerMs) {
+      const info = `a message is arriving too slowly: ${bytes} bytes in ${Math.round(forMs / 1_000)} s; it was not handled`
+      return sessions.refuse(client, 'connection', refusal('unavailable', info), { kind: 'protocol' })
+    }
+    this.heard(client)
+    if (features.wantsProgress && !streams.isBlocked(id))
+      outbox.sendToClient(id, { type: 'upload-progressed', id: session?.receivedUpTo ?? 0 })
   }
 
   tick(): void {

@@ -86,6 +86,7 @@ export class Welcome {
       ...(member.rules === undefined ? {} : { username: member.username }),
       ...(features.wantsTickets && member.verifier !== undefined && ticket !== undefined ? { ticket } : {}),
       ...loginEnds.expiryOf(client),
+      ...(features.wantsProgress && { silenceLimitMs: this.needs.options.timing.clientSilenceMs }),
       ...(features.isNegotiated
         ? {
             features: features.names,

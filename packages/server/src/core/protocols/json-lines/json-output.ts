@@ -47,6 +47,7 @@ const names = {
   'rooms-reset': 'ROOMS_RESET',
   ping: 'PING',
   pong: 'PONG',
+  'upload-progressed': 'PROGRESS',
 } as const satisfies Record<PlainEvent['type'], Name>
 
 const failures: Record<RefusedRequest['request'], Name> = {

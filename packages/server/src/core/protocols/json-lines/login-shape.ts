@@ -47,6 +47,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     wantsPositions: names.includes('places'),
     acceptsRefusals: names.includes('refusals'),
     wantsTickets: names.includes('tickets'),
+    wantsProgress: names.includes('progress'),
     renewsLogin: names.includes('renewal'),
     awaitsLogout: names.includes('logout'),
     acceptsGaps: false,

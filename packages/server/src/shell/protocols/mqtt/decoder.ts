@@ -67,6 +67,11 @@ export class Decoder {
 
   constructor(private readonly maxPacketBytes: number) {}
 
+  /** How much of an incomplete packet has arrived. */
+  get partialBytes(): number {
+    return this.#partial === undefined ? 0 : this.#partialLength
+  }
+
   take(chunk: Buffer): mqtt.ClientPacket[] {
     if (this.#isBroken) return []
     const bytes = this.#partial === undefined ? chunk : this.#append(chunk)

@@ -45,6 +45,7 @@ export class MqttClients {
       dropped: (count) => this.handle({ type: 'mqtt-dropped', clientId, count }),
     })
     this.#inputs.set(connection, input)
+    this.clients.buffers.decodes(connection, decoder)
     const client: ClientId = this.clients.opened(connection, { isPinned: true }, input)
     const { traffic } = this.#sys
     traffic.sockets++
