@@ -2,7 +2,7 @@
 import test from 'ava'
 import { defaultClientLimits } from '@jwp/client/core'
 import { tuningOf } from '#dist/shell/tuning.js'
-import { broadcastLine, CoreBench, lines, linesIn } from './support/core-bench.js'
+import { broadcastLine, CoreBench, dialledIn, lines, linesIn, serverAt } from './support/core-bench.js'
 
 function loggedIn(isPage: boolean, welcome: object = { silenceLimitMs: 30_000 }): CoreBench {
   const bench = new CoreBench(tuningOf(isPage))
@@ -147,6 +147,13 @@ test('a tab with one timer a minute stays with a live server, however rarely tha
     }
     t.true(bench.core.isOnline)
   }
+})
+
+test('a page whose connection goes silent redials its URL first', (t) => {
+  const bench = new CoreBench({ ...tuningOf(true), seeds: [{ ...serverAt(443), url: 'wss://jwp.test/' }] })
+  bench.logIn()
+  bench.advance(32_000)
+  t.deepEqual(dialledIn(bench.take()), [443])
 })
 
 test('limits that a page sets mean the same as in Node', (t) => {

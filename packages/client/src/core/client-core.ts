@@ -380,6 +380,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     if (verdict?.is === 'ping')
       this.#outbox.send({ command: 'PING', ...(verdict.nonce && { nonce: verdict.nonce }) })
     else if (verdict?.is === 'leave') this.#search.leave(verdict.why)
+    else if (verdict?.is === 'redial') {
+      // As after a close, a proxy's URL comes before the servers' own addresses, which may be out of reach.
+      this.#outbox.push({ type: 'disconnect' })
+      this.#search.closed(verdict.why)
+    }
   }
 
   /** The server's PING may be queued behind a long download, so it is answered in advance. */

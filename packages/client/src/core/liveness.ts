@@ -20,8 +20,9 @@ const usualServerLimitMs = 30_000
 /** A download extends the wait for an acknowledgement up to this. */
 const maxAckWaitMs = 300_000
 
+/** `redial` is like `leave`, but the fault is more likely in the client's own network than in the server. */
 export type Verdict =
-  { readonly is: 'ping'; readonly nonce?: number } | { readonly is: 'leave'; readonly why: string }
+  { readonly is: 'ping'; readonly nonce?: number } | { readonly is: 'leave' | 'redial'; readonly why: string }
 
 /** The wait for the next acknowledgement, while messages are in flight. */
 interface AckWait {
@@ -161,10 +162,10 @@ export class Liveness {
       this.#pausedPingMs = nowMs
       return { is: 'ping' }
     }
-    if (nowMs >= this.#overdueMs()) return heartbeatTimeout(this.#overdueMs() - this.#quietMs)
+    if (nowMs >= this.#overdueMs()) return this.#timedOut(this.#overdueMs() - this.#quietMs)
     if (this.#ackWait !== undefined && nowMs >= this.#ackWait.untilMs)
       return this.#ackIsLate(this.#ackWait, nowMs)
-    if (this.#pingedMs !== undefined) return heartbeatTimeout(this.#pingAfterMs() + this.#pongWaitMs())
+    if (this.#pingedMs !== undefined) return this.#timedOut(this.#pingAfterMs() + this.#pongWaitMs())
     this.#pingedMs = nowMs
     return { is: 'ping' }
   }
@@ -189,6 +190,10 @@ export class Liveness {
     wait.firstNonce ??= nonce
     wait.untilMs = nowMs + ackWaitMs
     return { is: 'ping', nonce }
+  }
+
+  #timedOut(afterMs: number): Verdict {
+    return { is: this.#rests ? 'redial' : 'leave', why: `heartbeat timeout after ${afterMs} ms` }
   }
 
   #silenceDeadlineMs(): number {
@@ -221,8 +226,3 @@ export class Liveness {
     )
   }
 }
-
-const heartbeatTimeout = (afterMs: number): Verdict => ({
-  is: 'leave',
-  why: `heartbeat timeout after ${afterMs} ms`,
-})
