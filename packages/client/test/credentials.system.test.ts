@@ -9,7 +9,7 @@ import { connect, LoginFailed, NotAllowed, register, type Connection } from '@jw
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { until } from '@jwp/transport'
 import { refusalCodeOf } from '#dist/core/refusal-code.js'
-import { TokenRetries } from '#dist/core/token-retries.js'
+import { LoginRetries } from '#dist/core/login-retries.js'
 import { addressOf, join, collectTexts, start, startTree } from './support/real-tree.js'
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -244,7 +244,7 @@ test('an expired token is fetched again from the token function, and login fails
 })
 
 test('a client that has been online retries expired tokens indefinitely, with backoff', (t) => {
-  const retries = new TokenRetries()
+  const retries = new LoginRetries({ hasTokenFunction: true })
   retries.loggedIn()
   const pauses = Array.from({ length: 2_000 }, () =>
     retries.pauseMsAfter(refusalCodeOf({ info: 'the token is not good: it has expired' })),

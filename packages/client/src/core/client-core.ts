@@ -4,7 +4,7 @@
  *
  * This file dispatches inputs and server commands to the components that handle them.
  */
-import type { Machine, RefusalCode } from '@jwp/protocol'
+import { isTemporary, type Machine, type RefusalCode } from '@jwp/protocol'
 import { Closing } from './closing.js'
 import { Consuming } from './consuming.js'
 import type { ClientEffect, ClientStopError } from './effects.js'
@@ -257,6 +257,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#subscribing.suspend(input.subscription)
       case 'resume':
         return this.#subscribing.resume(input.subscription)
+      case 'secret-fetched':
+        return this.#ownSecret.fetched(input.secret)
       case 'change-secret':
         return this.#ownSecret.change(input.secret, input.newSecret)
       case 'renew':
@@ -405,14 +407,15 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   /**
    * A single refusal may be caused by a failover, so the client retries. It stops after repeated refusals with no
-   * message committed in between.
+   * message committed in between, unless the cause can pass: a full quota, or a login that has worked before.
    */
   #refused(name: string, info: string, code: RefusalCode | undefined): void {
     if (code === 'unknown-command') this.#ownSecret.unsupported(info)
     if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
+    const mayPass = isTemporary(code) || code === 'no-room' || (this.#login.wasOnline && !this.isOnline)
     // Stop instead of resuming, or two programs would keep taking the session from each other.
     if (code === 'session-taken-over') this.#stop({ kind: 'taken-over', info, code })
-    else if (name === 'REGISTER_FAILED' || !this.#retryBudget.spendOnRefusal())
+    else if (name === 'REGISTER_FAILED' || !(mayPass || this.#retryBudget.spendOnRefusal(this.#time.nowMs)))
       this.#stop({ kind: 'refused', info: `${name}: ${info}`, code })
     else this.#search.leave(`${name}: ${info}`)
   }

@@ -62,6 +62,8 @@ export type ClientInput =
   | { readonly type: 'way-back' }
   /** Part of a line has arrived. */
   | { readonly type: 'progress' }
+  /** The shell has added this password, from the program's function, to the current LOGIN. */
+  | { readonly type: 'secret-fetched'; readonly secret: string }
   /**
    * One parsed line from the server, which may be any JSON value. `bytes` is its length, used to bound the receive
    * queue.

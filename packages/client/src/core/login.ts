@@ -13,6 +13,7 @@ import type { Consuming } from './consuming.js'
 import type { ClientStopError } from './effects.js'
 import type { HistoryPages } from './history-pages.js'
 import type { Liveness } from './liveness.js'
+import { LoginRetries } from './login-retries.js'
 import type { LogProgress } from './log-progress.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
@@ -31,7 +32,6 @@ import type { ServerSearch } from './server-search.js'
 import type { Session } from './saved-session.js'
 import { loginCommand } from './session.js'
 import type { Subscribing } from './subscribing.js'
-import { TokenRetries } from './token-retries.js'
 
 export interface LoginNeeds {
   readonly options: ClientOptions
@@ -50,7 +50,7 @@ export interface LoginNeeds {
     | 'resumeAt'
     | 'renumber'
   >
-  readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
+  readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'isNew' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
   readonly consuming: Pick<Consuming, 'loggedIn'>
   readonly rooms: Pick<Rooms, 'loggedIn'>
@@ -68,7 +68,7 @@ export interface LoginNeeds {
 
 export class Login {
   readonly #needs: LoginNeeds
-  readonly #tokenRetries = new TokenRetries()
+  readonly #retries: LoginRetries
   #session: Session | undefined
   /** What this client had seen before the cluster was restored from a backup, until the gap is reported. */
   #beforeRestore: Lineage | undefined
@@ -82,12 +82,17 @@ export class Login {
 
   constructor(needs: LoginNeeds) {
     this.#needs = needs
+    this.#retries = new LoginRetries(needs.options)
     this.#session = needs.options.resumes
   }
 
   /** The current session, or undefined before it starts. */
   get session(): Session | undefined {
     return this.#session
+  }
+
+  get wasOnline(): boolean {
+    return this.#wasOnline
   }
 
   /** Whether the current or most recent server supports topics. */
@@ -121,15 +126,13 @@ export class Login {
   }
 
   failed(info: string, code: RefusalCode | undefined): void {
-    const { options, search, ownSecret, stop } = this.#needs
-    if (isTemporary(code)) return search.leave(info)
-    if (code === 'bad-session' && this.#wasOnline && info.includes('predates the restore'))
-      return this.#restored()
+    const { search, ownSecret, stop } = this.#needs
+    if (isTemporary(code))
+      return info.includes('no committing root') ? search.awaitElection(info) : search.leave(info)
+    if (code === 'bad-session' && info.includes('predates the restore')) return this.#restored()
     if (ownSecret.hasAnother()) return search.reconnect(info)
-    const mayDiffer =
-      options.hasTokenFunction === true || (options.hasTlsFunction === true && this.#wasOnline)
-    const mayRetry = mayDiffer && !search.isOnline
-    const pauseMs = mayRetry ? this.#tokenRetries.pauseMsAfter(code) : undefined
+    // A server ends an open login only for a definite reason, such as a kick.
+    const pauseMs = search.isOnline ? undefined : this.#retries.pauseMsAfter(code, ownSecret.isNew)
     if (pauseMs === undefined) stop({ kind: 'login-failed', info, code })
     else search.leave(info, pauseMs)
   }
@@ -143,9 +146,11 @@ export class Login {
     const { version } = welcome
     if (version === undefined || highestInCommon(clientProtocolVersions, version) === undefined) {
       const info = noVersionInCommon('this client', clientProtocolVersions, 'the server', version)
-      return stop({ kind: 'login-failed', info, code: 'unsupported-version' })
+      return this.#wasOnline
+        ? search.leave(info)
+        : stop({ kind: 'login-failed', info, code: 'unsupported-version' })
     }
-    this.#tokenRetries.loggedIn()
+    this.#retries.loggedIn()
     this.#needs.ownSecret.takeTicket(fields)
     this.#serverHasTopics = welcome.hasTopics
     this.#serverHasRaw = welcome.hasRaw

@@ -13,6 +13,8 @@ export interface ClientOptions {
   readonly hasTokenFunction?: boolean
   /** The shell gets the client certificate from a function, so a rejected login may succeed later. */
   readonly hasTlsFunction?: boolean
+  /** The first login has no timeout, so it outlasts rejected tokens as later logins do. Default: false. */
+  readonly waitsForLogin?: boolean
   /** When a message counts as acknowledged; normally `logged`. */
   readonly ackLevel: AckLevel
   /** Track which users are online. */

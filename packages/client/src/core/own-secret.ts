@@ -21,6 +21,9 @@ export class OwnSecret {
   /** The new password of a change whose outcome is unknown. It is tried if the current one is rejected. */
   #fallback: string | undefined
   #ticket: string | undefined
+  /** What the program's password function has returned for the current login, and for the last successful one. */
+  #fetched: string | undefined
+  #accepted: string | undefined
 
   constructor(needs: OwnSecretNeeds) {
     this.#needs = needs
@@ -30,6 +33,15 @@ export class OwnSecret {
   /** The password for the next login. */
   get now(): string | undefined {
     return this.#current
+  }
+
+  /** Whether the current login has a password from the program's function that has not worked before. */
+  get isNew(): boolean {
+    return this.#current === undefined && this.#fetched !== this.#accepted
+  }
+
+  fetched(secret: string): void {
+    this.#fetched = secret
   }
 
   /**
@@ -57,6 +69,7 @@ export class OwnSecret {
 
   /** Completes or resends a pending password change after a successful login. */
   loggedIn(): void {
+    this.#accepted = this.#fetched
     this.#fallback = undefined
     if (this.#pendingChange === undefined) return
     if (this.#current === this.#pendingChange.new) this.changed()

@@ -17,6 +17,8 @@ export type Phase =
 export interface LoggingIn {
   readonly is: 'logging-in'
   readonly endpoint: Endpoint
+  /** When the dial began. */
+  readonly sinceMs: number
   readonly deadlineMs: number
 }
 

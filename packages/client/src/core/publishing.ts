@@ -174,7 +174,7 @@ export class Publishing {
     // The message was already acknowledged, so this server lags. Withdrawing it here could lose the copy on other
     // servers.
     if (id <= own.settledUpTo)
-      return retryBudget.spendOnRefusal() ? search.leave(info) : this.#needs.beginAnew()
+      return retryBudget.spendOnRefusal(this.#needs.time.nowMs) ? search.leave(info) : this.#needs.beginAnew()
     this.#withdraw(id, reason, info)
   }
 

@@ -7,12 +7,15 @@
 const maxServersBehind = 5
 /** The limit on consecutive refusals with no message logged in between. */
 const maxRefusals = 5
+/** Refusals that are further apart than this are unrelated. A client that only reads logs nothing in between. */
+const refusalsWithinMs = 60_000
 /** Redirects in a row before the client chooses a server by itself. */
 const maxRedirects = 8
 
 export class RetryBudget {
   #serversBehind = 0
   #refusals = 0
+  #refusedMs = -Infinity
   #redirects = 0
 
   /** Counts a lagging server. Returns false, and resets the count, when the budget is exhausted. */
@@ -29,7 +32,9 @@ export class RetryBudget {
   /**
    * Counts a refused command. Returns false when the budget is exhausted, which suggests that the client is at fault.
    */
-  spendOnRefusal(): boolean {
+  spendOnRefusal(nowMs: number): boolean {
+    if (nowMs - this.#refusedMs > refusalsWithinMs) this.#refusals = 0
+    this.#refusedMs = nowMs
     return ++this.#refusals < maxRefusals
   }
 

@@ -4,6 +4,7 @@
  */
 import { Random, type Endpoint } from '@jwp/protocol'
 import { ConnectLimits } from './connect-limits.js'
+import { ElectionWait } from './election-wait.js'
 import type { Liveness } from './liveness.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
@@ -28,6 +29,7 @@ export class ServerSearch {
   readonly #needs: ServerSearchNeeds
   readonly #route: Route
   readonly #connectLimits: ConnectLimits
+  readonly #election: ElectionWait
   #phase: Phase = { is: 'idle' }
   /** Logins that have timed out since the last that succeeded. */
   #loginTimeouts = 0
@@ -37,6 +39,7 @@ export class ServerSearch {
     this.#needs = needs
     this.#route = new Route(seeds, limits, new Random(seed))
     this.#connectLimits = new ConnectLimits(limits)
+    this.#election = new ElectionWait(limits)
   }
 
   get phase(): Phase {
@@ -63,8 +66,8 @@ export class ServerSearch {
     const { nowMs } = this.#needs.time
     this.#connectLimits.answered(endpoint, nowMs - sinceMs)
     this.#needs.liveness.connected(nowMs - sinceMs)
-    const deadlineMs = nowMs + this.#loginTimeoutMs(nowMs - sinceMs)
-    this.#phase = { is: 'logging-in', endpoint, deadlineMs }
+    const deadlineMs = nowMs + Math.min(this.#loginTimeoutMs(nowMs - sinceMs), this.#election.limitMs)
+    this.#phase = { is: 'logging-in', endpoint, sinceMs, deadlineMs }
     return true
   }
 
@@ -85,9 +88,18 @@ export class ServerSearch {
     this.lost(info)
   }
 
+  /** Leaves a server that has refused the login because it has no committing root. */
+  awaitElection(info: string): void {
+    const phase = this.#phase
+    if (phase.is === 'logging-in')
+      this.#election.refused(phase.endpoint, this.#needs.time.nowMs - phase.sinceMs)
+    this.leave(info)
+  }
+
   /** Goes online after a successful login. */
   loggedIn({ endpoint }: LoggingIn): void {
     this.#loginTimeouts = 0
+    this.#election.end()
     this.#phase = { is: 'online', endpoint, sinceMs: this.#needs.time.nowMs }
   }
 
@@ -100,6 +112,8 @@ export class ServerSearch {
         this.#connectLimits.timedOut(phase.endpoint)
         this.#route.timedOut(phase.endpoint)
       } else this.#loginTimeouts++
+      this.#election.timedOut(phase.endpoint)
+      this.#returnToElection()
       this.leave('no answer')
     }
   }
@@ -174,15 +188,21 @@ export class ServerSearch {
     else this.#phase = { is: 'pausing', untilMs: this.#needs.time.nowMs + pauseMs }
   }
 
+  #returnToElection(): void {
+    const { endpoint } = this.#election
+    if (endpoint !== undefined) this.#route.prefer(endpoint)
+  }
+
   #tryNext(): void {
     const { nowMs } = this.#needs.time
     const next = this.#route.next()
     if ('pauseMs' in next) {
       this.#phase = { is: 'pausing', untilMs: nowMs + next.pauseMs }
+      this.#returnToElection()
       return
     }
     const { endpoint } = next
-    const deadlineMs = nowMs + this.#connectLimits.of(endpoint)
+    const deadlineMs = nowMs + Math.min(this.#connectLimits.of(endpoint), this.#election.limitMs)
     this.#phase = { is: 'dialling', endpoint, sinceMs: nowMs, deadlineMs }
     this.#needs.outbox.push({ type: 'dial', endpoint })
   }

@@ -13,9 +13,19 @@ import { dialTlsFrom, type ConnectOptions } from './connect-options.js'
 import { nextTick, afterThisTurn, alarmClock, dialServer, dialTlsOf, onReconnectHint } from './platform.js'
 import { noteRawPayload } from './raw-payload.js'
 import type { ServerConnection } from './server-connection.js'
+import { shown } from './shown.js'
 
 /** Matches the JSON fields that follow the activity in a line of a history page. */
 const historyAtEnd = /,"history":true,"epoch":"(?:[^"\\]|\\.)*",[^{}]*\}\s*$/
+
+type Credentials = { readonly secret: string } | { readonly token: string }
+
+/** Calls the program's token or password function. The error does not quote the result, which may hold a secret. */
+async function textFrom(source: () => unknown): Promise<string> {
+  const value = await source()
+  if (typeof value === 'string' && value !== '') return value
+  throw new Error(`the function returned ${value ? `a value of type ${typeof value}` : shown(value)}`)
+}
 
 export class ClientDriver {
   readonly #core: ClientCore
@@ -28,7 +38,7 @@ export class ClientDriver {
   /** The error from the last call of the `tls` function. */
   #tlsFailure: string | undefined
   /** Fetches the password or token to add to a login; undefined if the core already has the credentials. */
-  readonly #fetchCredentials: (() => Promise<{ secret: string } | { token: string }>) | undefined
+  readonly #fetchCredentials: (() => Promise<Credentials>) | undefined
   readonly #stopListening: () => void
   #connection: ServerConnection | undefined
   #dialling: { cancel(): void } | undefined
@@ -48,8 +58,11 @@ export class ClientDriver {
     observe: (effect: ClientEffect) => void,
   ) {
     if (token !== undefined)
-      this.#fetchCredentials = async () => ({ token: typeof token === 'function' ? await token() : token })
-    else if (typeof secret === 'function') this.#fetchCredentials = async () => ({ secret: await secret() })
+      this.#fetchCredentials = async () => ({
+        token: typeof token === 'function' ? await textFrom(token) : token,
+      })
+    else if (typeof secret === 'function')
+      this.#fetchCredentials = async () => ({ secret: await textFrom(secret) })
     this.#core = new ClientCore({
       ...options,
       secret: typeof secret === 'function' ? undefined : secret,
@@ -228,15 +241,18 @@ export class ClientDriver {
   }
 
   /** Sends LOGIN or RENEW with the password or token that the program supplies. */
-  #logIn(command: ClientCommand, fetchCredentials: () => Promise<object>): void {
+  #logIn(command: ClientCommand, fetchCredentials: () => Promise<Credentials>): void {
     const line = this.#connection
     fetchCredentials().then(
       (given) => {
-        if (this.#connection === line) this.#send({ ...command, ...given })
+        if (this.#connection !== line) return
+        if (command.command === 'LOGIN' && 'secret' in given)
+          this.handle({ type: 'secret-fetched', ...given })
+        this.#send({ ...command, ...given })
       },
       (error: unknown) => {
         if (this.#connection !== line) return
-        const info = `no secret: ${error instanceof Error ? error.message : String(error)}`
+        const info = `no secret: ${error instanceof Error ? error.message : typeof error === 'string' ? error : shown(error)}`
         // The login is still valid, and the core tries again.
         if (command.command === 'RENEW')
           return this.handle({ type: 'command', value: { command: 'RENEW_FAILED', info } })

@@ -30,7 +30,8 @@ export interface ConnectOptions {
   readonly ackLevel?: AckLevel | undefined
   /**
    * The timeout for the first login, in milliseconds, or `Infinity`. On expiry `connect` throws `NotConnected`, and
-   * nothing has been published. Later reconnects have no timeout.
+   * nothing has been published. Later reconnects have no timeout. With `Infinity`, the first login also outlasts rejected
+   * tokens from a `token` function.
    */
   readonly withinMs?: number | undefined
   /** Closes the connection immediately when aborted. */

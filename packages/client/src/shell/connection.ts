@@ -156,6 +156,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         holder: randomText(),
         resumes,
         cursors: true,
+        waitsForLogin: options.withinMs === Infinity,
         seed: randomSeed(),
         ...tuningOf(isPage, options.limits),
       },

@@ -15,6 +15,8 @@ export interface BenchOptions {
   readonly seeds?: readonly Endpoint[]
   readonly username?: string
   readonly secret?: string
+  readonly hasTokenFunction?: boolean
+  readonly waitsForLogin?: boolean
   readonly ackLevel?: AckLevel
   readonly presence?: boolean
   readonly broadcasts?: boolean
@@ -42,6 +44,8 @@ export class CoreBench {
       seeds: options.seeds ?? [serverAt(1), serverAt(2), serverAt(3)],
       username: options.username ?? 'anonymous',
       secret: options.secret,
+      hasTokenFunction: options.hasTokenFunction ?? false,
+      waitsForLogin: options.waitsForLogin ?? false,
       ackLevel: options.ackLevel ?? 'logged',
       presence: options.presence ?? false,
       broadcasts: options.broadcasts ?? true,

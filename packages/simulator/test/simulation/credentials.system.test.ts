@@ -2,10 +2,11 @@
 import test from 'ava'
 import { assertGuarantees } from '../support/assert-guarantees.js'
 
-test('token clients renew, present expired tokens, and lose nothing', (t) => {
+test('token clients renew, present expired tokens and error pages, and lose nothing', (t) => {
   const judged = [1, 2, 3, 4].map((seed) => assertGuarantees(t, seed, 'tokens').credentials)
   t.true(judged.some(({ renewals }) => renewals > 0))
   t.true(judged.some(({ expiredTokens }) => expiredTokens > 0))
+  t.true(judged.some(({ errorPages }) => errorPages > 0))
 })
 
 test('simulated users with passwords resume their sessions with login tickets, which save hashing the password', (t) => {

@@ -27,7 +27,7 @@ export class Credentials extends Checker implements Observer {
    * renews or logs in again.
    */
   readonly #unrenewed = new Map<ClientProcess, ServerCommand>()
-  readonly judged = { tickets: 0, renewals: 0, expiredTokens: 0 }
+  readonly judged = { tickets: 0, renewals: 0, expiredTokens: 0, errorPages: 0 }
 
   clientSays(client: ClientProcess, command: ClientCommand): void {
     if (command.command === 'RENEW' || command.command === 'LOGIN') this.#unrenewed.delete(client)
@@ -67,6 +67,7 @@ export class Credentials extends Checker implements Observer {
     }
     if (command.command !== 'LOGIN_FAILED') return
     if (command.code === 'bad-token') this.judged.expiredTokens++
+    if (command.code === 'bad-credentials') this.judged.errorPages++
     if (command.code === 'login-expired' && grant !== undefined && server.nowMs < grant.expiresMs)
       this.accuse('a renewed login stays open', `${server.id} ends that of ${grant.username} early`)
   }

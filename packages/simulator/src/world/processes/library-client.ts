@@ -52,7 +52,7 @@ export class LibraryClient extends ClientProcess<Observers> {
   readonly #tooLong = new Set<number>()
   #isSkipping = false
   #isReplaying = false
-  /** True while processing the refusal of a renewal whose token had expired, or that overlapped another. */
+  /** True while processing the refusal of a renewal whose token was invalid, or that overlapped another. */
   #isRenewalExcused = false
   /** The number of unanswered RENEW commands on this connection. */
   #renewals = 0
@@ -301,7 +301,11 @@ export class LibraryClient extends ClientProcess<Observers> {
     if (error === undefined) return
     if (error.kind === 'taken-over' && this.isShared) return this.crash()
     const { account } = this
-    if (account === undefined || (error.kind !== 'login-failed' && !this.#hasLostName(error.code)))
+    if (
+      account === undefined ||
+      this.#issuer !== undefined ||
+      (error.kind !== 'login-failed' && !this.#hasLostName(error.code))
+    )
       return this.complain(`the library gave up: ${error.info}`)
     // The registration was lost in a crash, or has not reached this server yet.
     if (error.code === 'not-registered') account.state = 'wanted'
@@ -361,6 +365,13 @@ export class LibraryClient extends ClientProcess<Observers> {
   #receive(command: ServerCommand, endpoint: string): void {
     if (command.command === 'LOGIN_SUCCESS') this.#loggedIn(command, endpoint)
     this.parts.observers.clientHears(this, command)
+    // The library would retry for a while. The checkers judge the first refusal, since a retry could hide a wrong one.
+    if (
+      command.command === 'LOGIN_FAILED' &&
+      command.code === 'not-registered' &&
+      this.publisher !== undefined
+    )
+      return this.#stopped({ kind: 'login-failed', info: command.info, code: command.code })
     if (command.command === 'EPOCH' || command.command === 'AT') this.position = command.index
     if (command.command === 'GAP') this.position = command.to
     if (command.command === 'ACTIVITY_BROADCAST' && command.retained !== true && command.replayed !== true)
@@ -369,7 +380,9 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.#isReplaying = this.loops !== undefined && ['SUBSCRIBED', 'REPLAYED'].includes(command.command)
     this.#isRenewalExcused =
       command.command === 'RENEW_FAILED' &&
-      (command.code === 'bad-token' || (command.code === 'unavailable' && this.#renewals > 1))
+      (command.code === 'bad-token' ||
+        (command.code === 'bad-credentials' && this.#issuer !== undefined) ||
+        (command.code === 'unavailable' && this.#renewals > 1))
     if (command.command === 'RENEW_FAILED' || command.command === 'RENEW_SUCCESS') this.#renewals--
     this.#shell.handle({ type: 'command', value: command })
     this.#isRenewalExcused = false

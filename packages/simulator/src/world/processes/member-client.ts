@@ -188,5 +188,14 @@ export class MemberClient {
       this.trying = undefined
     }
     this.#shell.handle({ type: 'command', value: command })
+    // The library waits for a lost account to return. This program registers it again instead.
+    if (
+      command.command === 'LOGIN_FAILED' &&
+      command.code === 'not-registered' &&
+      this.#shell.core !== undefined
+    ) {
+      this.#shell.crash()
+      this.#stopped({ kind: 'login-failed', info: command.info, code: command.code })
+    }
   }
 }

@@ -76,9 +76,16 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'a client gives up after one expired token instead of calling its token function again',
-    file: 'client/dist/core/login.js',
-    from: 'options.hasTokenFunction === true',
+    file: 'client/dist/core/login-retries.js',
+    from: 'hasTokenFunction === true',
     to: 'false',
+    in: 'tokens',
+  },
+  {
+    title: 'a client gives up while its token function returns an error page',
+    file: 'client/dist/core/login-retries.js',
+    from: 'this.#wasOnline || waitsForLogin === true',
+    to: "this.#wasOnline && code === 'bad-token'",
     in: 'tokens',
   },
   {

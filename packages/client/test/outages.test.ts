@@ -1,0 +1,182 @@
+/** What ends a connection for good, and what it outlives. */
+import test from 'ava'
+import type { ClientEffect } from '@jwp/client/core'
+import {
+  CoreBench,
+  dialledIn,
+  eventsIn,
+  serverAt,
+  welcomeLine,
+  type BenchOptions,
+} from './support/core-bench.js'
+
+const hourMs = 3_600_000
+const ann = { username: 'ann', secret: 'horse' }
+const refusal = (code: string, command = 'LOGIN_FAILED'): object => ({ command, info: 'no', code })
+
+/** Runs until the client dials. @returns the server's port, or undefined if the client has stopped */
+function nextDial(bench: CoreBench, seen: ClientEffect[] = []): number | undefined {
+  for (;;) {
+    const effects = bench.take()
+    seen.push(...effects)
+    const [dueMs, port] = [bench.core.nextDeadlineMs(), dialledIn(effects).at(-1)]
+    if (port !== undefined || dueMs === undefined) return port
+    bench.advance(Math.ceil(dueMs - bench.nowMs))
+  }
+}
+
+/** Answers every login with this line. @returns when the client has stopped, or undefined if it is back afterwards */
+function stopsAfterMs(options: BenchOptions, line: object, forMs: number): number | undefined {
+  const bench = new CoreBench(options)
+  bench.logIn()
+  bench.give({ type: 'disconnected' })
+  const startMs = bench.nowMs
+  for (let attempts = 0; !bench.core.isOnline; attempts++) {
+    if (nextDial(bench) === undefined) return bench.nowMs - startMs
+    if (attempts > 50 + forMs / 100) throw new Error('the client does not back off')
+    bench.give({ type: 'connected' })
+    bench.say(bench.nowMs - startMs < forMs ? line : welcomeLine())
+  }
+  return undefined
+}
+
+for (const [what, options, line] of [
+  [
+    'a provider that rejects its tokens',
+    { username: '', hasTokenFunction: true },
+    refusal('bad-credentials'),
+  ],
+  ['expired tokens', { username: '', hasTokenFunction: true }, refusal('bad-token')],
+  ["another user's tokens", { username: '', hasTokenFunction: true }, refusal('bad-session')],
+  ['an authentication service that is down', ann, refusal('unavailable')],
+  ['a full quota of devices', ann, refusal('no-room')],
+  ['servers that require TLS', {}, refusal('tls-required', 'INVALID_MESSAGE')],
+  ['servers that cannot read its login', {}, refusal('malformed', 'INVALID_MESSAGE')],
+  ['servers that refuse its protocol version', {}, refusal('unsupported-version')],
+  ['servers with another protocol version', {}, welcomeLine({ version: 2 })],
+  ['peers that are not servers', {}, { html: 'Sign in to this network' }],
+] as const)
+  test(`a client that has been online outlives two minutes of ${what}`, (t) => {
+    t.is(stopsAfterMs(options, line, 120_000), undefined)
+  })
+
+test('a ban, a wrong password and a rejected fixed token end a connection at once', (t) => {
+  t.is(stopsAfterMs({ username: '', hasTokenFunction: true }, refusal('banned'), hourMs), 0)
+  t.is(stopsAfterMs(ann, refusal('bad-credentials'), hourMs), 0)
+  t.is(stopsAfterMs({ username: '' }, refusal('bad-token'), hourMs), 0)
+})
+
+test('a user that the servers no longer know has 30 s to be restored', (t) => {
+  t.is(stopsAfterMs(ann, refusal('not-registered'), 29_000), undefined)
+  t.is(Math.floor(stopsAfterMs(ann, refusal('not-registered'), hourMs)! / 1_000), 31)
+})
+
+test('a first login outlives rejected tokens only if it has no timeout', (t) => {
+  const attemptsUpTo = (most: number, waitsForLogin: boolean): number => {
+    const bench = new CoreBench({ username: '', hasTokenFunction: true, waitsForLogin })
+    bench.give({ type: 'start' })
+    let attempts = 0
+    for (; attempts < most && nextDial(bench) !== undefined; attempts++) {
+      bench.give({ type: 'connected' })
+      bench.say(refusal('bad-token'))
+    }
+    return attempts
+  }
+  t.deepEqual([attemptsUpTo(50, false), attemptsUpTo(50, true)], [6, 50])
+})
+
+test('only repeated refusals that blame the client end a connection that is online', (t) => {
+  const survived = (code: string, everyMs: number): number => {
+    const bench = new CoreBench()
+    bench.logIn()
+    for (let count = 0; count < 20; count++) {
+      bench.nowMs += everyMs
+      bench.say(refusal(code, 'INVALID_MESSAGE'))
+      if (nextDial(bench) === undefined) return count
+      bench.give({ type: 'connected' })
+      bench.say(welcomeLine())
+    }
+    return Infinity
+  }
+  t.deepEqual(
+    [
+      survived('malformed', 0),
+      survived('malformed', hourMs),
+      survived('no-room', 0),
+      survived('unavailable', 0),
+    ],
+    [4, Infinity, Infinity, Infinity],
+  )
+})
+
+test('a client that has been offline for an hour is back within seconds', (t) => {
+  const bench = new CoreBench({ seeds: [serverAt(1)] })
+  bench.logIn({ servers: [] })
+  bench.give({ type: 'disconnected' })
+  let [lastMs, longestMs] = [bench.nowMs, 0]
+  for (const endMs = bench.nowMs + hourMs; nextDial(bench) !== undefined && bench.nowMs < endMs;) {
+    longestMs = Math.max(longestMs, bench.nowMs - lastMs)
+    lastMs = bench.nowMs
+    bench.give({ type: 'connect-failed', info: 'getaddrinfo ENOTFOUND' })
+  }
+  bench.give({ type: 'connected' })
+  bench.say(welcomeLine())
+  t.true(bench.core.isOnline && longestMs <= 3_001, `${longestMs} ms`)
+})
+
+test('a saved session that predates a restore is replaced by a new one, with a gap', (t) => {
+  const first = new CoreBench()
+  first.logIn({ at: 9, lineage: [['1.root#1', 9]] })
+  const bench = new CoreBench({ resumes: { ...first.core.session!, filters: [] } })
+  bench.give({ type: 'start' })
+  bench.give({ type: 'connected' })
+  bench.say({ ...refusal('bad-session'), info: 'your session predates the restore' })
+  bench.give({ type: 'connected' })
+  bench.say(
+    welcomeLine({
+      at: 6,
+      lineage: [
+        ['1.root#1', 4],
+        ['2.new#1', 6],
+      ],
+    }),
+  )
+  t.true(bench.core.isOnline)
+  t.like(eventsIn(bench.take()).at(-1), { event: 'gap', from: 5, to: 6 })
+})
+
+const electing = {
+  ...refusal('unavailable'),
+  info: 'not decided: this server has no committing root, try again',
+}
+
+for (const silence of ['connects', 'does not connect'] as const)
+  test(`during an election, a server is asked again within 5 s while every other is silent and ${silence}`, (t) => {
+    const bench = new CoreBench({ seeds: [1, 2, 3, 4].map(serverAt), limits: { connectAtMostMs: 8_000 } })
+    bench.give({ type: 'start' })
+    const asked: number[] = []
+    const others = new Set<number>()
+    while (asked.length < 24) {
+      const port = nextDial(bench)!
+      if (port === 1 || silence === 'connects') bench.give({ type: 'connected' })
+      if (port !== 1) others.add(port)
+      else if (asked.push(bench.nowMs)) bench.say(electing)
+    }
+    t.deepEqual(
+      asked.slice(1).filter((atMs, k) => atMs - asked[k]! > 5_000),
+      [],
+    )
+    t.is(others.size, 3)
+  })
+
+test('a client gets in at a slow server although another one never has a committing root', (t) => {
+  const bench = new CoreBench({ seeds: [1, 2].map(serverAt) })
+  bench.give({ type: 'start' })
+  for (const endMs = bench.nowMs + 120_000; !bench.core.isOnline && bench.nowMs < endMs;) {
+    const port = nextDial(bench)
+    bench.give({ type: 'connected' })
+    if (port === 1) bench.say(electing)
+    else if (bench.core.nextDeadlineMs()! > bench.nowMs + 10_000) bench.say(welcomeLine())
+  }
+  t.true(bench.core.isOnline)
+})
