@@ -17,6 +17,7 @@ const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   groups: 'crashes, pauses and partitions while workers hang, stop and crash',
   rooms: 'crashes, pauses and partitions while the members of rooms come and go',
   outages: 'long partial partitions, during which commits must resume',
+  phones: 'clients with slow links and throttled timers',
   all: 'also slow networks, pauses and clock faults',
 }
 

@@ -38,6 +38,7 @@ import { LibraryClient } from './processes/library-client.js'
 import { GreedyClient, greedyUser, modestUser, type GreedyVisit } from './processes/mqtt/greedy-client.js'
 import { MqttClient } from './processes/mqtt/mqtt-client.js'
 import { Occupant } from './processes/occupant.js'
+import { Phone } from './processes/phone.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
 import { accountRequest, MemberClient } from './processes/member-client.js'
@@ -81,6 +82,7 @@ export class World implements FaultScene {
   readonly #quotaAccounts = { greedy: new Account(greedyUser), modest: new Account(modestUser) }
   readonly workers: Worker[] = []
   readonly occupants: Occupant[] = []
+  readonly phones: Phone[] = []
   readonly counters: CounterClient[] = []
   readonly leaseClients: LeaseClient[] = []
   readonly historyReader: HistoryReader | undefined
@@ -120,6 +122,10 @@ export class World implements FaultScene {
       this.queue.after(worker.startAtMs, () => this.startWorker(worker))
     for (const occupant of plan.occupants ?? [])
       this.queue.after(occupant.startAtMs, () => this.startOccupant(occupant))
+    for (const phone of plan.phones ?? [])
+      this.queue.after(phone.startAtMs, () =>
+        this.phones.push(new Phone(this.#parts, phone, this.#endpointsOf(phone.servers))),
+      )
     const accounts = new Map<string, Account>()
     this.users = (plan.users ?? []).map((user) => {
       const username = user.device?.of ?? user.name

@@ -35,7 +35,7 @@ for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('str
       for (const { servers } of clientsOf(plan)) t.deepEqual([...servers].sort(), names, `seed ${seed}`)
       twins += twinsOf(plan).length
     }
-    t.is(twins > 0, faultMixes[mix].length > 0 && mix !== 'outages' && mix !== 'absences')
+    t.is(twins > 0, faultMixes[mix].length > 0 && !['outages', 'absences', 'phones'].includes(mix))
   })
 }
 

@@ -38,6 +38,13 @@ for (const mix of ['outages', 'strict-outages'] as const)
       t.true(checked.some(({ guarantee }) => guarantee.includes(bound)))
   })
 
+test('phones keep slow connections and redial silent ones, seeds 1 to 25', (t) => {
+  const runs = Array.from({ length: seedsPerTest }, (_, k) => assertGuarantees(t, k + 1, 'phones'))
+  t.true(
+    runs.some(({ coverage }) => coverage.some(({ guarantee }) => guarantee.includes('silent connection'))),
+  )
+})
+
 test('all guarantees hold while login tokens expire, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) assertGuarantees(t, seed, 'tokens')
 })

@@ -49,6 +49,7 @@ import { MqttNewestValue } from './mqtt-newest-value.js'
 import { MqttWills } from './mqtt-wills.js'
 import { OperatorQueries } from './operator-queries.js'
 import type { OrderPromise } from './order-precondition.js'
+import { PhoneLinks } from './phone-links.js'
 import { PlainDelivery } from './plain-delivery.js'
 import { PresenceTables } from './presence-tables.js'
 import { QuietMoves } from './quiet-moves.js'
@@ -300,6 +301,7 @@ export class Judge {
     this.#compareAndSet.judge(log)
     new RetainedValues(this.#run).judge(log)
     this.#roomPresence.judge()
+    new PhoneLinks(this.#run).judge()
     this.#queries.judge()
     new ConnectionEvents(this.#run).judge(log)
     new ExpiredSessions(this.#run).judge(log)

@@ -32,6 +32,7 @@ export function whyTooManyClients(world: World): string | undefined {
     ...world.mqttClients,
     ...world.workers,
     ...world.occupants,
+    ...world.phones,
   ]
   const living =
     programs.filter((client) => client.isAlive).length +
@@ -84,7 +85,13 @@ export class MemoryBounds extends Checker implements Observer {
       world.plan.limits?.sessionLifetimeMs === undefined ? (isOneHistory ? 1 : this.#terms) : Infinity
     const sessions = roomClients.reduce((sum, client) => sum + Math.min(client.sessions, mostEach), 0)
     const processes =
-      servers.length + programs.length + world.counters.length + world.leaseClients.length + sessions + runs
+      world.phones.length +
+      servers.length +
+      programs.length +
+      world.counters.length +
+      world.leaseClients.length +
+      sessions +
+      runs
     const { limits } = world.plan
     // Retention is not checked if sessions can expire, because idle sessions then keep logging keep-alive entries. The
     // latest is always still in the log, and would look overdue if the clock was behind.

@@ -48,6 +48,7 @@ const draws = {
   groups: () => [],
   rooms: () => [],
   outages: () => [],
+  phones: () => [],
   strict: () => [],
   // Not a fault: this family gives every run high-latency links (draw-links.ts).
   far: () => [],

@@ -25,6 +25,7 @@ type BasicMix =
   | 'groups'
   | 'rooms'
   | 'outages'
+  | 'phones'
   | 'all'
 
 /** The prefix `strict-` runs a mix in strict mode, with a clock that may also delay requests and lose answers. */
@@ -62,6 +63,8 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   rooms: [...processFaults, 'partition', 'pause', 'blackout', 'rooms'],
   /** Long partial partitions, pauses and crashes in quick succession, during which the cluster must go on. */
   outages: ['outages'],
+  /** No faults in the cluster, but clients with slow links, stalls, throttled timers and silent connections. */
+  phones: ['phones'],
   /** The `disk` mix, plus partitions, slow links and paused processes. */
   all: allFaults,
 }

@@ -23,8 +23,8 @@ export interface Carrier {
 /** The callbacks through which one side of a connection receives the other's data and close. */
 export interface ConnectionEnd {
   arrived(frame: unknown): void
-  /** Part of a frame has arrived. */
-  progressed?(): void
+  /** Part of a frame has arrived: `share` of it, from 0 to 1, within `forMs`. */
+  progressed?(frame: unknown, share: number, forMs: number): void
   /** The peer has closed the connection, or its process has died. */
   closed(info: string): void
   /** After a local close: reports how the connection ended at the peer. */
@@ -35,7 +35,7 @@ export type Side = 'dialler' | 'acceptor'
 
 type Item =
   | { readonly frame: unknown }
-  | { readonly part: true }
+  | { readonly partOf: unknown; readonly share: number; readonly forMs: number }
   | { readonly end: string }
   | { readonly opened: () => void }
 
@@ -74,7 +74,7 @@ class Pipe {
     const takesMs = 'frame' in item ? this.#network.transmissionMs(this.#from, this.#to, item.frame) : 0
     this.#lastArrivalMs = beginsMs + takesMs
     this.#inFlight.push(item)
-    if (takesMs > 0) this.#trickle(beginsMs)
+    if ('frame' in item && takesMs > 0) this.#trickle(item.frame, beginsMs, takesMs)
     this.#schedule(this.#lastArrivalMs)
     if ('frame' in item) this.#network.frameSent?.(this.#from, this.#to, item.frame, this.#lastArrivalMs)
   }
@@ -103,13 +103,15 @@ class Pipe {
   }
 
   /** Delivers a long frame in parts, and speeds up if the bandwidth limit is lifted. */
-  #trickle(beginsMs: number): void {
+  #trickle(frame: unknown, beginsMs: number, takesMs: number): void {
     const generation = this.#generation
     this.#isTrickling = true
     for (let atMs = beginsMs + partEveryMs; atMs < this.#lastArrivalMs; atMs += partEveryMs) {
       this.#network.queue.at(atMs, () => {
         if (generation !== this.#generation || this.#stalled.length > 0) return
-        if (!this.#network.isCut(this.#from, this.#to)) this.#deliver({ part: true })
+        const forMs = atMs - beginsMs
+        if (!this.#network.isCut(this.#from, this.#to))
+          this.#deliver({ partOf: frame, share: forMs / takesMs, forMs })
       })
     }
     this.#network.whenWide(() => this.#hurry())
@@ -250,7 +252,7 @@ export class Connection {
       return
     }
     if ('frame' in item) end?.arrived(item.frame)
-    else if ('part' in item) end?.progressed?.()
+    else if ('partOf' in item) end?.progressed?.(item.partOf, item.share, item.forMs)
     else if ('opened' in item) {
       this.#isEstablished = true
       item.opened()

@@ -5,7 +5,7 @@ const leastBytes = 40
 const entryBytes = 60
 const rowBytes = 80
 
-/** Client and clock frames are small, and count as 0 bytes. */
+/** Clock frames are small, and count as 0 bytes. */
 export function frameBytes(frame: unknown): number {
   if (!Array.isArray(frame)) return 0
   let bytes = 0

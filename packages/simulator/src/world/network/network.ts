@@ -56,6 +56,7 @@ export class Network implements Carrier {
   readonly #slowLinks = new Map<string, number>()
   readonly #stalled = new Set<() => void>()
   readonly #narrow = new Map<HostName, number>()
+  readonly #narrowClients = new Map<HostName, number>()
   readonly #hurries = new Set<() => void>()
 
   frameSent: Carrier['frameSent']
@@ -108,8 +109,15 @@ export class Network implements Carrier {
     }
   }
 
+  /** Limits the bandwidth of this client's connections for good. */
+  narrowClient(host: HostName, bytesPerMs: number): void {
+    this.#narrowClients.set(host, bytesPerMs)
+  }
+
   /** A frame's transmission time, in addition to the latency. */
   transmissionMs(from: HostName, to: HostName, frame: unknown): number {
+    if (typeof frame === 'string')
+      return frame.length / (this.#narrowClients.get(from) ?? this.#narrowClients.get(to) ?? Infinity)
     if (this.#narrow.size === 0) return 0
     const bytesPerMs = Math.min(this.#narrow.get(from) ?? Infinity, this.#narrow.get(to) ?? Infinity)
     return bytesPerMs === Infinity ? 0 : frameBytes(frame) / bytesPerMs

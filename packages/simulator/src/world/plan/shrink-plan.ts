@@ -29,6 +29,7 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
     dropPieces(smallest.mqttClients ?? [], (mqttClients) => tryPlan({ ...smallest, mqttClients }))
     dropPieces(smallest.workers ?? [], (workers) => tryPlan({ ...smallest, workers }))
     dropPieces(smallest.occupants ?? [], (occupants) => tryPlan({ ...smallest, occupants }))
+    dropPieces(smallest.phones ?? [], (phones) => tryPlan({ ...smallest, phones }))
     dropPieces(visitsOf(smallest.users), (visits) => tryPlan({ ...smallest, users: usersOf(visits) }))
     dropPieces(smallest.servers, (servers) => {
       const candidate = withServers(smallest, servers)
@@ -97,7 +98,9 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
   const mqttClients = plan.mqttClients?.map(withoutOthers)
   const workers = plan.workers?.map(withoutOthers)
   const occupants = plan.occupants?.map(withoutOthers)
+  const phones = plan.phones?.map(withoutOthers)
   const allClients = [
+    ...(phones ?? []),
     ...(occupants ?? []),
     ...clients,
     ...(mqttClients ?? []),
@@ -114,6 +117,7 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
     ...(mqttClients === undefined ? {} : { mqttClients }),
     ...(workers === undefined ? {} : { workers }),
     ...(occupants === undefined ? {} : { occupants }),
+    ...(phones === undefined ? {} : { phones }),
     ...(plan.users === undefined ? {} : { users: usersOf(visits) }),
   }
 }

@@ -9,6 +9,7 @@ import type { NetworkShape } from '../network/network.js'
 import type { DiskPace } from '../processes/disk.js'
 import type { MqttClientPlan } from './mqtt-plan.js'
 import type { OccupantPlan } from './occupant-plan.js'
+import type { PhonePlan } from './phone-plan.js'
 import type { WorkerPlan } from './worker-plan.js'
 
 export interface ServerPlan {
@@ -190,6 +191,8 @@ export interface WorldPlan {
   readonly isWatched?: boolean
   /** Members of rooms. Default: none. */
   readonly occupants?: readonly OccupantPlan[]
+  /** Clients on slow links. Default: none. */
+  readonly phones?: readonly PhonePlan[]
   /** Servers use external authentication, and named library clients have tokens. Default false. */
   readonly hasTokens?: boolean
   /** A client pages through the history. Default false. */

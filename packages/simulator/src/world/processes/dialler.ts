@@ -5,6 +5,8 @@ import { LineSocket } from './line-socket.js'
 export interface DialHandler {
   opened(socket: LineSocket): void
   line(text: string): void
+  /** Part of a line has arrived. */
+  progressed?(): void
   closed(): void
   failed(info: string): void
 }
@@ -28,6 +30,9 @@ export class Dialler {
         const socket: LineSocket = new LineSocket(connection, 'dialler', this.#parts.platform, {
           line: (text) => {
             if (this.socket === socket) handler.line(text)
+          },
+          progressed: () => {
+            if (this.socket === socket) handler.progressed?.()
           },
           closed: () => {
             if (this.socket !== socket) return

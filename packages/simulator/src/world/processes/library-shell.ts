@@ -4,6 +4,7 @@ import {
   defaultClientLimits,
   type ClientEffect,
   type ClientInput,
+  type ClientLimits,
   type ClientOptions,
 } from '@jwp/client/core'
 import { MachineDriver, type ClientCommand, type Endpoint } from '@jwp/protocol'
@@ -19,6 +20,8 @@ export interface LibraryProgram {
   read(text: string, endpoint: string): void
   /** Lets the program amend a command before it is sent. */
   complete?(command: ClientCommand): ClientCommand
+  /** When a timer fires that is due at `dueMs`. Default: on time. */
+  firesAtMs?(dueMs: number): number
   connected?(): void
   disconnected?(): void
 }
@@ -43,15 +46,21 @@ export class LibraryShell {
   }
 
   /** Creates a core, which waits for the input `start`. */
-  open(servers: readonly string[], options: Omit<ClientOptions, 'seeds' | 'limits'>): ClientCore {
+  open(
+    servers: readonly string[],
+    options: Omit<ClientOptions, 'seeds' | 'limits'> & { readonly limits?: Partial<ClientLimits> },
+  ): ClientCore {
     const { queue } = this.#parts
     const seeds = servers.map((text): Endpoint => {
       const colon = text.lastIndexOf(':')
       return { hostname: text.slice(0, colon), port: Number(text.slice(colon + 1)) }
     })
-    this.core = new ClientCore({ ...options, seeds, limits: defaultClientLimits })
+    this.core = new ClientCore({ ...options, seeds, limits: { ...defaultClientLimits, ...options.limits } })
     const driver = new MachineDriver<ClientInput, ClientEffect>(this.core, {
-      clock: { nowMs: () => Math.floor(queue.nowMs), at: (atMs, call) => queue.cancellableAt(atMs, call) },
+      clock: {
+        nowMs: () => Math.floor(queue.nowMs),
+        at: (atMs, call) => queue.cancellableAt(this.#program.firesAtMs?.(atMs) ?? atMs, call),
+      },
       alarms: 'anew',
       execute: (effects) => {
         for (const effect of effects) this.#execute(effect)
@@ -107,6 +116,7 @@ export class LibraryShell {
         this.handle({ type: 'connected' })
       },
       line: (text) => this.#program.read(text, endpoint),
+      progressed: () => this.handle({ type: 'progress' }),
       closed: () => {
         this.#program.disconnected?.()
         this.handle({ type: 'disconnected' })

@@ -6,6 +6,8 @@ export interface LineHandler {
   line(text: string): void
   /** Consumes leading lines of a chunk, and returns the rest. If absent, all lines go to `line`. */
   lines?(text: string): string
+  /** Part of a chunk has arrived: `bytes` of it, within `forMs`. */
+  progressed?(bytes: number, forMs: number): void
   closed(info: string): void
   /** After a local close: reports how the connection ended at the peer. */
   over?(info: string): void
@@ -77,6 +79,10 @@ export class LineSocket implements ConnectionEnd {
     const lines = ((this.#isPaused ? undefined : this.#handler.lines?.(text)) ?? text).split('\n')
     lines.pop()
     for (const line of lines) this.#read(() => this.#handler.line(line))
+  }
+
+  progressed(frame: unknown, share: number, forMs: number): void {
+    if (!this.#isPaused) this.#handler.progressed?.(Math.floor(share * (frame as string).length), forMs)
   }
 
   closed(info: string): void {

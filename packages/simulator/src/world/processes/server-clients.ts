@@ -25,6 +25,9 @@ interface ClientOwner {
   receiveTogether(read: () => void): void
 }
 
+/** The interval at which a real shell reports an incomplete message. */
+const progressEveryMs = 500
+
 export class ServerClients {
   readonly #sockets = new Map<ClientId, LineSocket>()
   readonly #usernames = new Map<ClientId, string>()
@@ -51,6 +54,10 @@ export class ServerClients {
     const socket = new LineSocket(connection, 'acceptor', this.#platform, {
       lines: (text) => (isMqtt ? text : this.#readActivities(client, text)),
       line: (text) => (isMqtt ? this.#readPackets(client, text) : this.#readLine(client, text)),
+      progressed: (bytes, forMs) => {
+        if (Math.round(forMs) % progressEveryMs === 0)
+          owner.receive({ type: 'client-progress', client, bytes, forMs })
+      },
       closed: (info) => {
         if (this.#sockets.delete(client)) this.#closed(client, info)
       },
@@ -62,6 +69,7 @@ export class ServerClients {
     if (!owner.wholeChunks) return socket
     return {
       arrived: (frame) => owner.receiveTogether(() => socket.arrived(frame)),
+      progressed: (...part) => socket.progressed(...part),
       closed: (info) => socket.closed(info),
       over: (info) => socket.over(info),
     }
