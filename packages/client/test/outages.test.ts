@@ -180,3 +180,17 @@ test('a client gets in at a slow server although another one never has a committ
   }
   t.true(bench.core.isOnline)
 })
+
+test('a client behind a proxy that fails tries it again after each advertised address that times out', (t) => {
+  const bench = new CoreBench({ seeds: [{ ...serverAt(443), url: 'wss://jwp.test/' }] })
+  bench.logIn({ servers: [11, 12, 13].map(serverAt) })
+  bench.advance(1_500)
+  bench.take()
+  bench.give({ type: 'disconnected' })
+  const ports = Array.from({ length: 7 }, () => {
+    const port = nextDial(bench)
+    if (port === 443) bench.give({ type: 'connect-failed', info: '502' })
+    return port
+  })
+  t.deepEqual(ports, [443, 11, 443, 12, 443, 13, 443])
+})

@@ -5,7 +5,8 @@
  * and then closes is hammered.
  *
  * A seed may be a proxy, with the servers' own addresses out of reach. So a seed that closed the connection is tried
- * first if it is a URL, and otherwise as soon as a discovered server times out.
+ * first if it is a URL, and otherwise as soon as a discovered server times out. A URL that served the last login is
+ * tried again after each such timeout.
  */
 import type { Endpoint, Random } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
@@ -55,9 +56,10 @@ export class Route {
 
   /** Records that a connection attempt timed out. */
   timedOut(endpoint: Endpoint): void {
-    if (this.#closedSeed === undefined || this.#isSeed(endpoint)) return
+    const proxy = this.#closedSeed ?? (this.#learnedFrom?.url === undefined ? undefined : this.#learnedFrom)
+    if (proxy === undefined || this.#isSeed(endpoint)) return
     this.#areLearnedSilent = true
-    this.#first = this.#closedSeed
+    this.#first = proxy
     this.#closedSeed = undefined
   }
 
