@@ -42,7 +42,7 @@ test('part of a line counts as life, and the client shows its own life during a 
   }
   t.deepEqual(
     bench.take(),
-    Array(4).fill({ type: 'send', command: { command: 'PONG' } }),
+    Array(2).fill({ type: 'send', command: { command: 'PONG' } }),
     "the server's PING is queued behind the line",
   )
   bench.advance(3_000)

@@ -67,9 +67,9 @@ export class Liveness {
     this.#maxRestarts = restsWhenIdle ? 1 : 3
   }
 
-  /** Whether the client has only been receiving for so long that the server may soon time it out. */
+  /** Whether the client has only been receiving for so long that the server's PING is overdue, and its timeout near. */
   get owesLife(): boolean {
-    return this.#downloadMs - this.#wroteMs >= (this.#serverLimitMs ?? usualServerLimitMs) / 2
+    return this.#downloadMs - this.#wroteMs >= 0.8 * (this.#serverLimitMs ?? usualServerLimitMs)
   }
 
   /** The time that the connection took to open is the estimate of its round trip. */
