@@ -13,6 +13,7 @@ import { runScaling } from './history/scaling.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measureOperatorQueries } from './operator-queries.js'
+import { measurePhone } from './phone.js'
 import { measurePlayground } from './playground.js'
 import { runQuotas } from './quotas.js'
 import { measureReconnect } from './reconnect.js'
@@ -21,7 +22,9 @@ import { runSoak, soakUsage } from './soak/index.js'
 import { measureStorm } from './storm/index.js'
 import { drawSpreads, type Spread } from './spread.js'
 
-const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> = {
+type Benches = Readonly<Record<string, (rounds: number) => Promise<Spread[]>>>
+
+const ownBenches: Benches = {
   healing: measureHealing,
   reconnect: measureReconnect,
   storm: (rounds) => measureStorm(rounds, false),
@@ -32,10 +35,12 @@ const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> =
   'operator-queries': measureOperatorQueries,
   playground: measurePlayground,
 }
+const benches: Benches = { ...ownBenches, phone: measurePhone }
 
 const usage = `${peersUsage}
 npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with their spread (--rounds: 5)
-npm run bench -- ${Object.keys(benches).join('|')} …
+npm run bench -- ${Object.keys(ownBenches).join('|')} …
+npm run bench -- phone [--rounds N] [--json]       a page on a slow link, beside Socket.IO (needs root)
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
 npm run bench -- scaling [WORD]                     CPU per request, by the number of topics and ACL rules
@@ -75,7 +80,7 @@ const json = argv.includes('--json')
 const roundsAt = argv.indexOf('--rounds')
 const rounds = roundsAt === -1 ? 5 : Number(argv[roundsAt + 1])
 const words = argv.filter((word, i) => !word.startsWith('--') && (roundsAt === -1 || i !== roundsAt + 1))
-const named = words.flatMap((word) => (word === 'own' ? Object.keys(benches) : [word]))
+const named = words.flatMap((word) => (word === 'own' ? Object.keys(ownBenches) : [word]))
 const unknown = named.filter((name) => benches[name] === undefined)
 if (unknown.length > 0 || !Number.isSafeInteger(rounds) || rounds < 1) {
   process.stderr.write(usage)

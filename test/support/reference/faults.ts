@@ -58,6 +58,13 @@ const faults: Readonly<Record<string, Fault>> = {
       return site.network.slowDown(site.host(name), speed)
     },
   },
+  stall: onHosts('its slow link passes nothing for 4 s', ({ site }, host) => site.network.stall(host, 4_000)),
+  silence: onHosts('its open connections go silent', ({ site }, host) =>
+    site.network.silenceConnections(host),
+  ),
+  'new-address': onHosts('a client host changes its address', ({ site }, host) =>
+    site.network.changeAddress(host),
+  ),
   fast: onHosts('restore its link', ({ site }, host) => site.network.restoreSpeed(host)),
 }
 

@@ -4,6 +4,7 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { Host } from './host.js'
 import { besideSource } from './paths.js'
 
@@ -114,6 +115,37 @@ export class Network {
       ip route add default dev ${device} table ${table}
       ${rules.map((rule) => `ip rule add ${rule}`).join('\n')}`)
     this.#slowed.add(host)
+  }
+
+  /** Holds back all packets on a host's slow link for a while, as a tunnel does. None is lost. */
+  async stall(host: Host, forMs: number): Promise<void> {
+    if (!this.#slowed.has(host)) throw new Error(`the link of ${host.name} is not slow`)
+    const relay = this.router.programs.get(this.#detourOf(host).device)!
+    relay.pause()
+    await setTimeout(forMs)
+    relay.resume()
+  }
+
+  /** Drops the packets of a host's open TCP connections until `heal`, as a NAT that has forgotten them does. */
+  async silenceConnections(host: Host): Promise<void> {
+    const address = this.addressOf(host)
+    const sockets = await host.run(['ss', '-Htn', 'state', 'established', 'src', address])
+    const rules = [...sockets.matchAll(new RegExp(`${address}:(\\d+)`, 'g'))].flatMap(([, port]) => [
+      `from ${address} ipproto tcp sport ${port}`,
+      `to ${address} ipproto tcp dport ${port}`,
+    ])
+    if (rules.length === 0) throw new Error(`the host ${host.name} has no connection`)
+    const add = (rule: string): string => `ip rule add priority ${priority.partition} ${rule} blackhole`
+    await this.router.shell(rules.map(add).join('\n'))
+  }
+
+  /** Gives a client host another address, as a change of network does. Its link is fast again afterwards. */
+  async changeAddress(host: Host): Promise<void> {
+    await this.restoreSpeed(host)
+    const taken = [...this.#addresses.values()].flat().map((address) => Number(address.split('.')[3]))
+    this.#addresses.set(host, [`10.0.0.${Math.max(200, ...taken) + 1}`])
+    await this.unplug(host)
+    await this.plug(host)
   }
 
   /** Packets that are still on the slow link are lost. */

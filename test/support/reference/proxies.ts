@@ -17,8 +17,8 @@ export async function startHaproxy(
   await untilListening(host, host.start('haproxy', ['haproxy', '-db', '-f', file]), proxyPorts.mqtt)
 }
 
-export async function startNginx(host: Host): Promise<void> {
-  const file = host.configure('nginx.conf', shippedProxyFile('nginx.conf'))
+export async function startNginx(host: Host, configuration = shippedProxyFile('nginx.conf')): Promise<void> {
+  const file = host.configure('nginx.conf', configuration)
   await host.shell('mkdir -p /var/lib/nginx /var/log/nginx')
   // A single process, so that one signal kills or pauses all of it.
   const command = ['nginx', '-c', file, '-g', 'daemon off; master_process off; error_log stderr;']
