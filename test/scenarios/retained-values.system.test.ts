@@ -11,6 +11,8 @@ import { RealCluster } from '../support/real-cluster.js'
 import { blocksOf, readPage } from '../support/walkthrough.js'
 
 const program = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
+/** While `spawnSync` blocks this process, it would not notice that the server closes an idle HTTP connection. */
+const unpooled = { connection: 'close' }
 const recipes = blocksOf(readPage('docs/build/retained.md'), 'js')
   .map((block) => block[1]!)
   .filter((code) => code.includes('export '))
@@ -51,10 +53,10 @@ async function startCluster(t: ExecutionContext, isStrict: boolean, flags: strin
       fetch(`http://${address('b')}/publish?${query}`, {
         method: 'POST',
         body,
-        headers: { 'content-type': 'application/json', ...headers },
+        headers: { 'content-type': 'application/json', ...unpooled, ...headers },
       }),
     get: (topic: string, headers: Record<string, string> = {}) =>
-      fetch(`http://${address('c')}/retained?topic=${topic}`, { headers }),
+      fetch(`http://${address('c')}/retained?topic=${topic}`, { headers: { ...unpooled, ...headers } }),
   }
 }
 
