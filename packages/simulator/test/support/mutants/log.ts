@@ -55,7 +55,7 @@ export const logMutants: readonly Mutant[] = [
     title:
       'when a partition heals, entries that only one side had, and has compacted away, are not declared lost in the log',
     file: 'server/dist/core/replication/log/snapshot-install.js',
-    from: 'this.#skipLostEntries(onlyOurs, active, origin);',
+    from: 'this.#skipLostEntries(onlyOurs, active, isLost ? branch : restoring);',
     to: '',
     in: 'both-sides-dropped-history.json',
   },

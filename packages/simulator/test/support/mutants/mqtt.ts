@@ -155,8 +155,8 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: an isolated server drops its log by age, so the merge ends sessions at the other servers',
     file: 'server/dist/core/replication/log/retention.js',
-    from: 'this.needs.unreachable.keepsLog',
-    to: 'false',
+    from: 'keepsLog ? nothingOld : old',
+    to: 'old',
     breaks: 'an MQTT session is resumed',
     in: 'mqtt',
   },
