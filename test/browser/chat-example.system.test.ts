@@ -85,7 +85,7 @@ test('two chat users see each other, exchange messages, and continue when their 
   await say(bob, 'Are you still there?')
   await shows(ann, 'Are you still there?')
   t.is(await ann.locator('#messages li:not(.note)').count(), 3, 'each message once')
-  t.is(await bob.locator('.waits').count(), 0, 'no message is pending')
+  await eventually('no message is pending', async () => (await bob.locator('.waits').count()) === 0)
 
   const thief = await enter(context, cluster.server('a').port, 'ann', 'a guess')
   await shows(thief, 'wrong secret for ann')
