@@ -59,7 +59,15 @@ export interface StreamServices {
 export interface PersistentSessionServices {
   readonly persistent: Only<
     'persistent',
-    'all' | 'connectedAt' | 'formerOf' | 'get' | 'onChanged' | 'onDeleted' | 'onLost' | 'sessions'
+    | 'unannounced'
+    | 'all'
+    | 'connectedAt'
+    | 'formerOf'
+    | 'get'
+    | 'onChanged'
+    | 'onDeleted'
+    | 'onLost'
+    | 'sessions'
   >
   readonly isolation: Only<'isolation', 'holdsAcknowledgements'>
   readonly earlierWills: Only<'earlierWills', 'waitsUntilMs'>

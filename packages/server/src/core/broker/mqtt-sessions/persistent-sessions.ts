@@ -36,6 +36,7 @@ import {
   type SubscriptionRow,
 } from './rows.js'
 import { SessionRows } from './session-rows.js'
+import { UnannouncedSessions } from './unannounced-sessions.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface PersistentSessionsNeeds extends Pick<
@@ -68,6 +69,7 @@ interface EntryContext {
 
 export class PersistentSessions extends SessionRows {
   readonly voids = new Voids()
+  readonly unannounced = new UnannouncedSessions()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   #lastRow: SubscriptionRow | undefined
@@ -173,6 +175,7 @@ export class PersistentSessions extends SessionRows {
 
   override truncateTo(end: LogIndex): void {
     super.truncateTo(end)
+    this.unannounced.clear()
     this.voids.keepOnly(0, end)
   }
 
@@ -184,6 +187,7 @@ export class PersistentSessions extends SessionRows {
   override restart(restart: Restart): void {
     super.restart(restart)
     this.voids.keepOnly(0, 0)
+    this.unannounced.clear()
     this.#endedMs.clear()
   }
 
@@ -201,6 +205,10 @@ export class PersistentSessions extends SessionRows {
       return this.needs.onConnected(entry.publisher)
     }
     if (operation.does === 'watermark') return this.#watermark(operation, at)
+    if (operation.does === 'connect' && operation.isAgain !== true) this.unannounced.connected(key, stamp)
+    else if (operation.does === 'end' && operation.isUnanswered === true)
+      this.unannounced.endedUnanswered(key, stamp)
+    else if (operation.does !== 'progress') this.unannounced.forget(key)
     if (operation.does === 'connect')
       return operation.isAgain === true ? this.#rejoin(operation, at) : this.#connect(operation, at)
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['w', stamp], undefined)
@@ -291,6 +299,7 @@ export class PersistentSessions extends SessionRows {
       ...(wasConnected && resumed !== undefined && { previous: before.stamp }),
       ...(keepsResends && { resendsUntil }),
     })
+    if (resumed === undefined && expiryMs > 0) this.unannounced.began(key, stamp)
     if (will !== undefined) this.set(index, key, ['w', stamp], will)
     if (will !== undefined && before === undefined) this.onNewWill(key, will.topic)
     if (resumed === undefined && expiryMs > 0)
@@ -420,6 +429,7 @@ export class PersistentSessions extends SessionRows {
   /** Deletes a session. Its wills stay until they are published. */
   #delete(index: LogIndex, key: string): void {
     this.#endedMs.delete(key)
+    this.unannounced.forget(key)
     this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r')
   }
 

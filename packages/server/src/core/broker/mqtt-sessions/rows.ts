@@ -221,6 +221,8 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly does: 'end'
       readonly expiryMs: number
       readonly keepsWill: boolean
+      /** The client may never have got its CONNACK. Older releases neither write nor read this. */
+      readonly isUnanswered?: boolean | undefined
       readonly reason?: string | undefined
     }
   /**
@@ -306,7 +308,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   unsubscribe: record({ filter: topic, at: maybe(logPositionShape), isAgain: maybe(flag) }),
   release: record({ id: count }),
   progress: record({ ...progress, at: logPositionShape, dropsFormer: maybe(flag) }),
-  end: record({ expiryMs: count, keepsWill: flag, reason: maybe(text(32)) }),
+  end: record({ expiryMs: count, keepsWill: flag, isUnanswered: maybe(flag), reason: maybe(text(32)) }),
   lose: record({ term: text(352) }),
   expire: record({}),
   alive: record({}),

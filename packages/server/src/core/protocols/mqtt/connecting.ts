@@ -85,7 +85,7 @@ export class Connecting implements Holder {
     this.#step = 'handover'
     if (row.previous !== undefined && time.nowMs < (this.deadlineMs ?? 0)) return false
     this.deadlineMs = undefined
-    this.isPresent = row.createdBy !== this.stamp
+    this.isPresent = row.createdBy !== this.stamp && !persistent.unannounced.isFirst(this.key, this.stamp)
     const hasLostOwn = (this.#lossTest ??= admission.lossTest(this.client, this.key))()
     const hasLost = hasLostOwn === false ? this.needs.groupReports.hasMissedFor(this.key) : hasLostOwn
     if (hasLost === undefined) return false
@@ -142,7 +142,15 @@ export class Connecting implements Holder {
     // If this connection's connect is being logged again, end the earlier attempt without its will, so that the will is
     // not published.
     if (this.stamp !== 0)
-      sessionOperations.add({ does: 'end', key, stamp: this.stamp, expiryMs, keepsWill: false, reason })
+      sessionOperations.add({
+        does: 'end',
+        key,
+        stamp: this.stamp,
+        expiryMs,
+        keepsWill: false,
+        isUnanswered: true,
+        reason,
+      })
     this.stamp = stamp
     this.#step = 'logging'
     this.#lossTest = undefined

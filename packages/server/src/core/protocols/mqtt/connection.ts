@@ -39,6 +39,8 @@ const receiveMaximum = 1_024
 const connectWithinMs = 10_000
 /** The timeout for CONNACK. It is long because logins queue under load. */
 const acceptWithinMs = 60_000
+/** A client may have given up waiting by then. That goes unnoticed, since its socket is not read before CONNACK. */
+const lateConnackMs = 1_000
 /** Reading pauses when more packets than this are deferred, or if one has a payload. */
 const maxDeferred = 64
 
@@ -66,6 +68,8 @@ export class Connection {
   #hasAliases = false
   /** The socket closed before CONNACK, but the client's pipelined packets are still to be handled. */
   #isLingering = false
+  /** The client may have missed its CONNACK: none was sent, or it was late and the client has not reacted to it. */
+  #isUnanswered = true
   #login: QueuedLogin | undefined
   #unknownName: string | undefined
   #keepAliveSeconds = 0
@@ -303,7 +307,15 @@ export class Connection {
     this.session?.end()
     if (keepsWill && will !== undefined && Math.min(will.delayMs, expiryMs) === 0)
       this.needs.publishing.publishWill(will)
-    sessionOperations.add({ does: 'end', key, stamp, expiryMs, keepsWill, reason: reasonOf(departure) })
+    sessionOperations.add({
+      does: 'end',
+      key,
+      stamp,
+      expiryMs,
+      keepsWill,
+      reason: reasonOf(departure),
+      ...(this.#isUnanswered && { isUnanswered: true }),
+    })
   }
 
   /** Continues the login, and runs the deferred requests that are ready. */
@@ -459,6 +471,7 @@ export class Connection {
       sessionExpirySeconds:
         expiryMs < 1_000 * packet.sessionExpirySeconds ? Math.floor(expiryMs / 1_000) : undefined,
     })
+    this.#isUnanswered = this.needs.time.nowMs - this.client.openedMs >= lateConnackMs
     this.client.heardMs = this.needs.time.nowMs
     this.client.holds = connecting
     this.needs.connectionLog.accepted(this.client)
@@ -478,6 +491,7 @@ export class Connection {
   }
 
   #run(packet: ClientPacket, session: Session): void {
+    if (packet.type !== 'disconnect') this.#isUnanswered = false
     switch (packet.type) {
       case 'puback':
       case 'pubrec':

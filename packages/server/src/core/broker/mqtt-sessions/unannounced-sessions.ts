@@ -1,0 +1,44 @@
+/**
+ * The new persistent sessions of which no client has been told yet. A connection can begin a session and end before its
+ * CONNACK, for example while its server has no parent. The next connection must then get Session Present = 0 instead,
+ * or its client would rely on the subscriptions of a session that is gone.
+ *
+ * Each server derives this from the entries that it applies. It is not replicated, so it needs no feature level.
+ */
+
+/** At about 300 bytes each. Most sessions leave the table within a round trip, when they subscribe. */
+const maxSessions = 20_000
+const maxConnections = 16
+
+export class UnannouncedSessions {
+  /** By session: the stamps of those connections since its start that may have got a CONNACK. */
+  readonly #connections = new Map<string, number[]>()
+
+  /** Whether no other connection of this session can have got a CONNACK. */
+  isFirst(key: string, stamp: number): boolean {
+    return this.#connections.get(key)?.every((each) => each === stamp) === true
+  }
+
+  began(key: string, stamp: number): void {
+    this.#connections.set(key, [stamp])
+    if (this.#connections.size > maxSessions) this.forget(this.#connections.keys().next().value!)
+  }
+
+  connected(key: string, stamp: number): void {
+    if ((this.#connections.get(key)?.push(stamp) ?? 0) > maxConnections) this.forget(key)
+  }
+
+  endedUnanswered(key: string, stamp: number): void {
+    const others = this.#connections.get(key)?.filter((each) => each !== stamp)
+    if (others !== undefined) this.#connections.set(key, others)
+  }
+
+  /** Call when a client may know of the session, or the session ends. */
+  forget(key: string): void {
+    this.#connections.delete(key)
+  }
+
+  clear(): void {
+    this.#connections.clear()
+  }
+}
