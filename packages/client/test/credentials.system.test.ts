@@ -52,6 +52,8 @@ test('a session resumes at a new server without hashing the password, even after
   }
   await connections[1]!.changeSecret('horse', 'battery')
   t.is(await hashesAt(leaf), 3, 'two registrations and one change')
+  // The new ticket is replicated after the answer, and before this message.
+  await connections[1]!.send({})
   leaf.kill()
   await Promise.all(connections.map((connection) => connection.send({})))
   t.is(await hashesAt(root), 0)
