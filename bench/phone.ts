@@ -10,7 +10,7 @@ import { spreadOf, type Spread } from './spread.js'
 
 const backlog = 2_000
 const largeLength = 500_000
-/** A multiple of both libraries' ping intervals. */
+/** Each heartbeat in this time counts as 72 frames an hour. */
 const idleMs = 100_000
 
 /** By name and unit. */
