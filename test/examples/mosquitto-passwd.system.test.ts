@@ -45,5 +45,6 @@ test('users with either Mosquitto hash format can log in, however the password f
   await run('mosquitto_passwd', ['-b', file, 'bob', 'new'])
   t.deepEqual([await logIn('bob', 'old'), await logIn('bob', 'new')], [4, 0])
   rmSync(file)
-  t.is(await logIn('bob', 'new'), 3)
+  // A failed provider is a temporary condition, so the client gets no refusal and reconnects.
+  await t.throwsAsync(logIn('bob', 'new'), { message: /closed before connack/ })
 })
