@@ -18,7 +18,7 @@ test('bash completes commands, flags and choices', async (t) => {
   t.deepEqual(offered('jwp', 'users', '--al'), ['--all'])
   t.deepEqual(offered('jwp', 'access', 'deny', ''), ['publish', 'subscribe', 'group'])
   t.deepEqual(offered('jwp', 'completion', 'z'), ['zsh'])
-  t.deepEqual(offered('jwp', 'sim', '--faults', 'p'), ['processes', 'people'])
+  t.deepEqual(offered('jwp', 'sim', '--faults', 'p'), ['processes', 'people', 'phones'])
   t.deepEqual(offered('jwp', 'server', '--data', ''), [], 'files, which bash knows itself')
 })
 
