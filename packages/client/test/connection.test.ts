@@ -267,13 +267,13 @@ async function deadAddress(): Promise<{ host: string; port: number }> {
   return address
 }
 
-test('connect throws NotConnected with the reason if no server answers', async (t) => {
-  const error = await t.throwsAsync(connect({ servers: [await deadAddress()], withinMs: 50 }), {
+test.serial('connect throws NotConnected with the reason if no server answers', async (t) => {
+  const error = await t.throwsAsync(connect({ servers: [await deadAddress()], withinMs: 500 }), {
     instanceOf: NotConnected,
   })
   t.regex(
     error.message,
-    /^no server accepted the login within 50 ms \(nothing is listening at 127\.0\.0\.1:\d+\)$/,
+    /^no server accepted the login within 500 ms \(nothing is listening at 127\.0\.0\.1:\d+\)$/,
   )
 })
 

@@ -151,6 +151,7 @@ export class IndependentClient extends DiallingClient<Observers> {
         this.#known = [`${message.hostname}:${message.port}`, ...this.#known]
         this.attempt = 0
         return
+      case 'PROGRESS':
       case 'PONG':
       case 'REPLAYED':
         return
