@@ -58,6 +58,18 @@ for (const [query, expected] of [
       t.deepEqual([...had, ...(await until(stream, 7))], [...expected, 7], id)
   })
 
+test('an event stream resumes from the parameter lastEventId, unless the header has an id too', async (t) => {
+  const server = await serve(t)
+  const first = listen(t, server, {}, '?lastEventId=')
+  const query = `?${new URLSearchParams({ lastEventId: await firstId(first) }).toString()}`
+  await say(server, '', 1)
+  await until(first, 1)
+  const newer = first.blocks.map(idOf).findLast((id) => id !== undefined)!
+  await say(server, '', 2)
+  t.deepEqual(await until(listen(t, server, {}, query), 2), [1, 2])
+  t.deepEqual(await until(listen(t, server, { 'last-event-id': newer }, query), 2), [2])
+})
+
 test('an event stream of broadcasts sends an event id to resume from before its first message', async (t) => {
   const server = await serve(t)
   await say(server, '', 1)

@@ -44,8 +44,8 @@ export async function streamEvents(
   if (typeof from === 'string') return respond(response, { code: 400, text: `${from}\n` })
   if (from !== undefined && filters.length === 0)
     return respond(response, { code: 400, text: 'last and from need a topic: add subscribe=team/red\n' })
-  // Node reads headers as Latin-1, and browsers send the id in UTF-8.
-  const lastId = Buffer.from(String(request.headers['last-event-id'] ?? ''), 'latin1').toString()
+  const lastId = lastEventIdOf(request)
+  if (lastId === undefined) return respond(response, badAddress)
   const cursor = parseEventId(lastId)
   const untilMs = performance.now() + catchUpTimeoutMs
   while (cursor !== undefined && needs.core().isBehind(cursor) && performance.now() < untilMs)
@@ -59,6 +59,18 @@ export async function streamEvents(
   const session = asSessionToken(randomBytes(16).toString('hex'))
   const resume = cursor && { cursor, lineage: needs.core().lineageTo(cursor), session }
   serve(request, response, { credentials, filters, from, resume }, needs)
+}
+
+/**
+ * A new EventSource cannot send the header, so its page puts the id in the address. When it reconnects by itself, its
+ * header has the newer id. Undefined: invalid percent-encoding.
+ */
+function lastEventIdOf({ headers, url = '' }: IncomingMessage): string | undefined {
+  const header = headers['last-event-id']
+  // Node reads headers as Latin-1, and browsers send the id in UTF-8.
+  if (header !== undefined) return Buffer.from(String(header), 'latin1').toString()
+  const values = valuesIn(url, 'lastEventId')
+  return values && (values[0] ?? '')
 }
 
 /** An EventSource gives up for good on any status but 200, so it is told of temporary failures inside a stream. */
