@@ -70,6 +70,17 @@ test('the first login outlives a token function that fails or returns no string'
   await assertWorks(t, await join(t, { servers, token, limits: { ...limits, loginWithinMs: 2_000 } }))
 })
 
+test('a token that comes too late for its login serves the next attempt', async (t) => {
+  const { servers } = await serve(t, { authUrl: await serveHttp(t, accounts) })
+  // Each call returns only once the next has begun.
+  let finishLast: ((token: string) => void) | undefined
+  const token = (): Promise<string> => {
+    finishLast?.('good')
+    return new Promise((resolve) => (finishLast = resolve))
+  }
+  await assertWorks(t, await join(t, { servers, token, limits: { ...limits, loginWithinMs: 1_000 } }))
+})
+
 test("a connection outlives a token or password function that returns its back end's error page", async (t) => {
   const { servers, restart } = await serve(t, { authUrl: await serveHttp(t, accounts) })
   let answer = 'good'

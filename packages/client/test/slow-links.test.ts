@@ -156,10 +156,97 @@ test('a page whose connection goes silent redials its URL first', (t) => {
   t.deepEqual(dialledIn(bench.take()), [443])
 })
 
+test('a page reaches its URL when a dial takes 12 s, and gives discovered servers at most 8 s', (t) => {
+  const bench = new CoreBench({ ...tuningOf(true), seeds: [{ ...serverAt(443), url: 'wss://jwp.test/' }] })
+  bench.logIn()
+  bench.give({ type: 'disconnected' })
+  const longestMs = new Map<number, number>()
+  for (let ticks = 0; ticks < 50; ticks++) {
+    const waitMs = bench.core.nextDeadlineMs()! - bench.nowMs
+    for (const port of dialledIn(bench.take())) longestMs.set(port, Math.round(waitMs))
+    bench.advance(Math.ceil(waitMs))
+  }
+  t.deepEqual(Object.fromEntries(longestMs), { 443: 20_000, 11: 8_000, 12: 8_000 })
+})
+
+const renewing = { features: ['ack', 'resume', 'topics', 'renewal'] }
+
+/** Lets a long message arrive for this time. Returns the nonce of the last PING. */
+function download(bench: CoreBench, seconds: number): unknown {
+  repeat(bench, seconds, () => bench.give({ type: 'progress' }))
+  const effects = bench.take()
+  if (effects.some(({ type }) => type === 'disconnect')) throw new Error('the client has left')
+  return linesIn(effects).findLast(({ command, nonce }) => command === 'PING' && nonce)?.['nonce']
+}
+
+test('renew() waits for a response that is queued behind a download', (t) => {
+  const bench = loggedIn(true, renewing)
+  bench.give({ type: 'renew', call: 1 })
+  const nonce = download(bench, 60)
+  bench.say({ command: 'PONG', nonce })
+  download(bench, 2)
+  bench.say({ command: 'RENEW_SUCCESS' })
+  t.deepEqual(bench.takeAll('renewed'), [{ type: 'renewed', call: 1, failure: undefined }])
+})
+
+test('renew() waits while its request is queued behind an upload', (t) => {
+  const bench = loggedIn(true, renewing)
+  bench.publish({ text: 'long' })
+  bench.give({ type: 'renew', call: 1 })
+  repeat(bench, 60, () => bench.say({ command: 'PROGRESS', id: 0 }))
+  t.false(hasLeft(bench))
+})
+
+test("a page's renewal waits behind only one of several long messages", (t) => {
+  const bench = loggedIn(true, renewing)
+  for (let n = 0; n < 4; n++) bench.publish({ text: 'x'.repeat(500_000) })
+  bench.give({ type: 'renew', call: 1 })
+  t.deepEqual(
+    lines(bench).map(({ command }) => command),
+    ['ACTIVITY_MESSAGE', 'RENEW'],
+  )
+})
+
+test('renew() times out on a busy connection once a later PING has been answered', (t) => {
+  const bench = loggedIn(true, renewing)
+  bench.give({ type: 'renew', call: 1 })
+  bench.say({ command: 'PONG', nonce: download(bench, 15) })
+  download(bench, 14)
+  bench.advance(1_000)
+  t.true(hasLeft(bench))
+})
+
+test('renewals without a response back off, and a success restores the usual schedule', (t) => {
+  const bench = loggedIn(true, { ...renewing, expiresInMs: 60_000 })
+  const renewalSeconds = (seconds: number): number[] =>
+    Array.from({ length: seconds }, (_, second) => second + 1).flatMap((second) => {
+      repeat(bench, 1, () => bench.give({ type: 'progress' }))
+      return lines(bench).flatMap(({ command }) => (command === 'RENEW' ? [second] : []))
+    })
+  t.deepEqual(renewalSeconds(120), [30, 45, 53, 57, 60, 66, 79, 94, 109])
+  bench.say({ command: 'RENEW_SUCCESS', expiresInMs: 4_000 })
+  t.deepEqual(renewalSeconds(3), [2, 3])
+})
+
+test("a gap refetches a room's members only if the server may have begun to read them", (t) => {
+  const subscriptionsAfter = (order: readonly ('GAP' | 'SUBSCRIBED')[]): number => {
+    const bench = loggedIn(true, { features: ['ack', 'resume', 'topics', 'retained', 'rooms'] })
+    bench.give({ type: 'room', does: 'watch', topic: 'hall', watch: 1 })
+    const { id, filters } = lines(bench).find(({ command }) => command === 'SUBSCRIBE')!
+    const gap = { from: 1, to: 5, missed: 0, lineage: [['1.root#1', 5]] }
+    for (const command of order)
+      bench.say({ command, ...(command === 'GAP' ? gap : { id, filters, replay: true }) })
+    bench.say({ command: 'REPLAYED', id, filters })
+    return lines(bench).filter(({ command }) => command === 'SUBSCRIBE').length
+  }
+  t.is(subscriptionsAfter(['GAP', 'SUBSCRIBED']), 0)
+  t.is(subscriptionsAfter(['SUBSCRIBED', 'GAP']), 1)
+})
+
 test('limits that a page sets mean the same as in Node', (t) => {
   t.deepEqual(tuningOf(false), { limits: defaultClientLimits, restsWhenIdle: false })
   for (const heartbeat of [{ pingEveryMs: 500 }, { silenceLimitMs: 5_000 }]) {
-    const given = { ...heartbeat, ackWaitMs: 700, connectAtMostMs: 1_500 }
+    const given = { ...heartbeat, ackWaitMs: 700, windowBytes: 9_000, connectAtMostMs: 1_500 }
     t.deepEqual(tuningOf(true, given), tuningOf(false, given))
   }
 })

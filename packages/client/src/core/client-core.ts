@@ -327,6 +327,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#progress.advanceTo(epochOf(fields))
       case 'SUBSCRIBED':
         this.#progress.advanceTo(epochOf(fields))
+        this.#rooms.subscribed(fields['id'])
         this.#rooms.denied(deniedOf(fields), fields)
         return this.#subscribing.subscribed(fields)
       case 'UNSUBSCRIBED':
@@ -343,6 +344,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'PING':
         return this.#pong(fields)
       case 'PONG':
+        this.#renewal.ponged(fields['nonce'])
         return this.#liveness.answered(fields['nonce'], this.#time.nowMs)
       case 'PROGRESS':
         return this.#publishing.uploading(fields)

@@ -11,10 +11,19 @@ const maxKnown = 256
 
 export class ConnectLimits {
   readonly #limits: Pick<ClientLimits, 'connectWithinMs' | 'connectAtMostMs'>
+  readonly #seeds: ReadonlySet<string>
+  readonly #seedAtMostMs: number
   readonly #byEndpoint = new Map<string, number>()
 
-  constructor(limits: Pick<ClientLimits, 'connectWithinMs' | 'connectAtMostMs'>) {
+  /** Only seeds may take `seedAtMostMs`. A discovered server may be out of reach for good, and would cost that each time. */
+  constructor(
+    limits: Pick<ClientLimits, 'connectWithinMs' | 'connectAtMostMs'>,
+    seeds: readonly Endpoint[] = [],
+    seedAtMostMs = 0,
+  ) {
     this.#limits = limits
+    this.#seeds = new Set(seeds.map(endpointKey))
+    this.#seedAtMostMs = seedAtMostMs
   }
 
   /** The connect timeout for this server, in milliseconds. */
@@ -37,6 +46,7 @@ export class ConnectLimits {
     const key = endpointKey(endpoint)
     if (limitMs <= connectWithinMs) return void this.#byEndpoint.delete(key)
     if (this.#byEndpoint.size >= maxKnown && !this.#byEndpoint.has(key)) this.#byEndpoint.clear()
-    this.#byEndpoint.set(key, Math.min(limitMs, Math.max(connectWithinMs, connectAtMostMs)))
+    const atMostMs = Math.max(connectWithinMs, connectAtMostMs, this.#seeds.has(key) ? this.#seedAtMostMs : 0)
+    this.#byEndpoint.set(key, Math.min(limitMs, atMostMs))
   }
 }

@@ -180,6 +180,15 @@ export class Liveness {
     return true
   }
 
+  /**
+   * A nonce for a PING, if a request or its answer may be queued behind a transfer. The PONG shows that the transfer has
+   * passed.
+   */
+  nonceIfBusy(nowMs: number): number | undefined {
+    const isBusy = this.#ackWait !== undefined || nowMs - this.#downloadMs < this.#pongWaitMs()
+    return isBusy ? ++this.#nonce : undefined
+  }
+
   /** During a download, the acknowledgement may be queued behind it. A PONG would be queued behind both. */
   #ackIsLate(wait: AckWait, nowMs: number): Verdict {
     const { ackWaitMs } = this.#limits

@@ -42,6 +42,8 @@ export interface ClientOptions {
    * is idle, and waits longer for the answer. Only a client that has sent a request uses `pingEveryMs`.
    */
   readonly restsWhenIdle?: boolean
+  /** The upper bound of the connect timeout for the seeds, if it is above `connectAtMostMs`. */
+  readonly seedConnectAtMostMs?: number | undefined
   /** The random seed for backoff jitter. */
   readonly seed: number
   readonly limits: ClientLimits

@@ -3,6 +3,7 @@
  * renewal ends the login when it expires, and the client then logs in again.
  */
 import type { RefusalCode } from '@jwp/protocol'
+import type { Liveness } from './liveness.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
 import { refusalCodeOf } from './refusal-code.js'
@@ -13,14 +14,18 @@ import { infoOf, isCount, type Fields } from './server-lines.js'
  * brings the same token, the next one follows by the same rule.
  */
 const longestLeadMs = 60_000
+/** It doubles with each renewal since the last success, up to `answerWithinMs`, to spare a slow token service. */
 const shortestWaitMs = 400
 /** If `renew` takes longer than this, for example because the token function hangs, the client logs in again. */
 const answerWithinMs = 15_000
+/** On a slow link, the request or its response may be queued behind messages. That extends the wait by up to this. */
+const longestTransferMs = 300_000
 
 export interface RenewalNeeds {
   readonly options: Pick<ClientOptions, 'hasTlsFunction' | 'secret' | 'username'>
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
+  readonly liveness: Pick<Liveness, 'nonceIfBusy'>
   readonly isOnline: () => boolean
   readonly logInAgain: (why: string) => void
 }
@@ -40,7 +45,10 @@ export class Renewal {
   #sent: number[] = []
   /** The `renew` calls that have not been sent yet, and so still need fresh credentials. */
   #waiting: number[] = []
+  #sentSinceSuccess = 0
   #timeoutMs = Infinity
+  /** The nonce of the PING that was sent when the response was due. The last wait begins with its PONG. */
+  #nonce: number | undefined
   #renewedMs: number | undefined
 
   constructor(needs: RenewalNeeds) {
@@ -59,7 +67,7 @@ export class Renewal {
 
   /** Handles a call of `renew`. While offline, the next login completes it. */
   request(call: number): void {
-    if (!this.isAwaiting) this.#timeoutMs = this.#needs.time.nowMs + answerWithinMs
+    if (!this.isAwaiting) this.#startTimeout()
     this.#waiting.push(call)
     this.#renewedMs = this.#needs.time.nowMs
     this.#serveWaiting()
@@ -81,6 +89,7 @@ export class Renewal {
   granted({ expiresInMs }: Fields): void {
     this.#expiresMs = isCount(expiresInMs) ? this.#needs.time.nowMs + expiresInMs : Infinity
     this.#hasWarned = false
+    this.#sentSinceSuccess = 0
     this.#schedule()
     this.#answer(undefined)
   }
@@ -109,10 +118,20 @@ export class Renewal {
 
   /** Starts a due renewal or handles its timeout. Call only while online. */
   tick(): void {
-    const { time, logInAgain } = this.#needs
+    const { time, liveness, outbox, logInAgain } = this.#needs
     if (time.nowMs < this.nextDeadlineMs()) return
-    if (this.isAwaiting) logInAgain('the renewal of the login timed out')
-    else this.#send()
+    if (!this.isAwaiting) return this.#send()
+    const nonce = this.#nonce === undefined ? liveness.nonceIfBusy(time.nowMs) : undefined
+    if (nonce === undefined) return logInAgain('the renewal of the login timed out')
+    this.#nonce = nonce
+    this.#timeoutMs = time.nowMs + longestTransferMs
+    outbox.send({ command: 'PING', nonce })
+  }
+
+  /** The server has the request by now, if it was sent at all, but may still be asking its authentication provider. */
+  ponged(nonce: unknown): void {
+    if (this.#nonce !== undefined && nonce === this.#nonce)
+      this.#timeoutMs = this.#needs.time.nowMs + answerWithinMs
   }
 
   nextDeadlineMs(): number {
@@ -132,13 +151,19 @@ export class Renewal {
     this.#sent = this.#waiting.splice(0)
     this.#unanswered++
     this.#renewedMs = time.nowMs
-    this.#timeoutMs = time.nowMs + answerWithinMs
+    this.#startTimeout()
     outbox.send({
       command: 'RENEW',
       ...(username === '' ? {} : { username }),
       ...(secret === undefined ? {} : { secret }),
     })
     this.#schedule()
+    this.#sentSinceSuccess++
+  }
+
+  #startTimeout(): void {
+    this.#timeoutMs = this.#needs.time.nowMs + answerWithinMs
+    this.#nonce = undefined
   }
 
   #answer(failure: { readonly info: string; readonly code: RefusalCode | undefined } | undefined): void {
@@ -150,6 +175,7 @@ export class Renewal {
   #schedule(): void {
     const { nowMs } = this.#needs.time
     const leftMs = this.#expiresMs - nowMs
-    this.#dueMs = nowMs + Math.ceil(Math.max(shortestWaitMs, leftMs / 2, leftMs - longestLeadMs))
+    const leastMs = Math.min(shortestWaitMs * 2 ** this.#sentSinceSuccess, answerWithinMs)
+    this.#dueMs = nowMs + Math.ceil(Math.max(leastMs, leftMs / 2, leftMs - longestLeadMs))
   }
 }

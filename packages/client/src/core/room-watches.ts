@@ -23,6 +23,14 @@ interface Watch {
   subscription: number | undefined
 }
 
+interface Fetch {
+  readonly watch: Watch
+  /** The room members fetched so far. */
+  readonly members: Map<string, RoomMember>
+  /** The server has confirmed the subscription. It reads the members only after that. */
+  hasBegun: boolean
+}
+
 /** Internal subscription ids start above those that a program assigns, and below those of `Openings`. */
 const firstSubscription = 2 ** 47
 
@@ -30,8 +38,8 @@ export class RoomWatches {
   readonly #byTopic = new Map<string, Watch>()
   /** Watches that need a new subscription. */
   readonly #stale = new Set<Watch>()
-  /** The room members fetched so far, keyed by subscription id. */
-  readonly #fetches = new Map<number, { readonly watch: Watch; readonly members: Map<string, RoomMember> }>()
+  /** By subscription id. */
+  readonly #fetches = new Map<number, Fetch>()
   /** Subscriptions to end, with their rooms. */
   #ended: (readonly [subscription: number, topic: string])[] = []
   #next = firstSubscription
@@ -83,7 +91,13 @@ export class RoomWatches {
   }
 
   reset(): void {
-    for (const watch of this.#byTopic.values()) this.#stale.add(watch)
+    for (const watch of this.#byTopic.values())
+      if (this.#fetches.get(watch.subscription ?? 0)?.hasBegun !== false) this.#stale.add(watch)
+  }
+
+  subscribed(subscription: unknown): void {
+    const fetch = this.#fetches.get(subscription as number)
+    if (fetch !== undefined) fetch.hasBegun = true
   }
 
   /** Unsubscribes all watches, so that the next login brings no backlog of member changes. */
@@ -102,7 +116,7 @@ export class RoomWatches {
         this.#stale.delete(watch)
         this.#unsubscribe(watch)
         const subscription = (watch.subscription = this.#next++)
-        this.#fetches.set(subscription, { watch, members: new Map() })
+        this.#fetches.set(subscription, { watch, members: new Map(), hasBegun: false })
         subscribing.choose({ type: 'subscribe', filters: [memberTopicOf(watch.topic, '+')], subscription })
       }
     // Unsubscribe last, so that the server keeps a filter that stays in use.

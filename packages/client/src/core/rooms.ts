@@ -142,6 +142,10 @@ export class Rooms {
     return this.#watches.retained(subscription, broadcast)
   }
 
+  subscribed(subscription: unknown): void {
+    this.#watches.subscribed(subscription)
+  }
+
   replayed(subscription: unknown): void {
     const topic = this.#watches.replayed(subscription)
     if (topic !== undefined) this.#release(topic)

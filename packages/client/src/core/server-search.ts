@@ -13,7 +13,7 @@ import type { RetryBudget } from './retry-budget.js'
 import { Route } from './route.js'
 
 export interface ServerSearchNeeds {
-  readonly options: Pick<ClientOptions, 'seeds' | 'seed' | 'limits'>
+  readonly options: Pick<ClientOptions, 'seeds' | 'seed' | 'limits' | 'seedConnectAtMostMs'>
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'push' | 'report'>
   readonly retryBudget: Pick<RetryBudget, 'spendOnRedirect'>
@@ -35,10 +35,10 @@ export class ServerSearch {
   #loginTimeouts = 0
 
   constructor(needs: ServerSearchNeeds) {
-    const { seeds, seed, limits } = needs.options
+    const { seeds, seed, limits, seedConnectAtMostMs } = needs.options
     this.#needs = needs
     this.#route = new Route(seeds, limits, new Random(seed))
-    this.#connectLimits = new ConnectLimits(limits)
+    this.#connectLimits = new ConnectLimits(limits, seeds, seedConnectAtMostMs)
     this.#election = new ElectionWait(limits)
   }
 

@@ -10,22 +10,13 @@ import type { DialTls } from '@jwp/lines'
 import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
 import { tlsOf } from './check-options.js'
 import { dialTlsFrom, type ConnectOptions } from './connect-options.js'
+import { CredentialSource } from './credential-source.js'
 import { nextTick, afterThisTurn, alarmClock, dialServer, dialTlsOf, onReconnectHint } from './platform.js'
 import { noteRawPayload } from './raw-payload.js'
 import type { ServerConnection } from './server-connection.js'
-import { shown } from './shown.js'
 
 /** Matches the JSON fields that follow the activity in a line of a history page. */
 const historyAtEnd = /,"history":true,"epoch":"(?:[^"\\]|\\.)*",[^{}]*\}\s*$/
-
-type Credentials = { readonly secret: string } | { readonly token: string }
-
-/** Calls the program's token or password function. The error does not quote the result, which may hold a secret. */
-async function textFrom(source: () => unknown): Promise<string> {
-  const value = await source()
-  if (typeof value === 'string' && value !== '') return value
-  throw new Error(`the function returned ${value ? `a value of type ${typeof value}` : shown(value)}`)
-}
 
 export class ClientDriver {
   readonly #core: ClientCore
@@ -38,7 +29,7 @@ export class ClientDriver {
   /** The error from the last call of the `tls` function. */
   #tlsFailure: string | undefined
   /** Fetches the password or token to add to a login; undefined if the core already has the credentials. */
-  readonly #fetchCredentials: (() => Promise<Credentials>) | undefined
+  readonly #credentials: CredentialSource | undefined
   readonly #stopListening: () => void
   #connection: ServerConnection | undefined
   #dialling: { cancel(): void } | undefined
@@ -57,12 +48,7 @@ export class ClientDriver {
     tls: DialTls | undefined,
     observe: (effect: ClientEffect) => void,
   ) {
-    if (token !== undefined)
-      this.#fetchCredentials = async () => ({
-        token: typeof token === 'function' ? await textFrom(token) : token,
-      })
-    else if (typeof secret === 'function')
-      this.#fetchCredentials = async () => ({ secret: await textFrom(secret) })
+    this.#credentials = CredentialSource.of(token, secret)
     this.#core = new ClientCore({
       ...options,
       secret: typeof secret === 'function' ? undefined : secret,
@@ -111,6 +97,7 @@ export class ClientDriver {
   }
 
   handle(input: ClientInput): void {
+    if (input.type === 'renew') this.#credentials?.outdate()
     this.#driver.handle(input)
   }
 
@@ -123,8 +110,8 @@ export class ClientDriver {
         // precedence.
         return (effect.command.command === 'LOGIN' || effect.command.command === 'RENEW') &&
           effect.command.secret === undefined &&
-          this.#fetchCredentials !== undefined
-          ? this.#logIn(effect.command, this.#fetchCredentials)
+          this.#credentials !== undefined
+          ? this.#logIn(effect.command, this.#credentials)
           : this.#send(effect.command)
       case 'pause':
         this.#isPaused = true
@@ -241,25 +228,23 @@ export class ClientDriver {
   }
 
   /** Sends LOGIN or RENEW with the password or token that the program supplies. */
-  #logIn(command: ClientCommand, fetchCredentials: () => Promise<Credentials>): void {
+  #logIn(command: ClientCommand, credentials: CredentialSource): void {
     const line = this.#connection
-    fetchCredentials().then(
-      (given) => {
-        if (this.#connection !== line) return
-        if (command.command === 'LOGIN' && 'secret' in given)
-          this.handle({ type: 'secret-fetched', ...given })
+    const isLogin = command.command === 'LOGIN'
+    credentials.fetch({
+      isLogin,
+      isWanted: () => this.#connection === line,
+      onFetched: (given) => {
+        if (isLogin && 'secret' in given) this.handle({ type: 'secret-fetched', ...given })
         this.#send({ ...command, ...given })
       },
-      (error: unknown) => {
-        if (this.#connection !== line) return
-        const info = `no secret: ${error instanceof Error ? error.message : typeof error === 'string' ? error : shown(error)}`
+      onFailed: (info) => {
         // The login is still valid, and the core tries again.
-        if (command.command === 'RENEW')
-          return this.handle({ type: 'command', value: { command: 'RENEW_FAILED', info } })
+        if (!isLogin) return this.handle({ type: 'command', value: { command: 'RENEW_FAILED', info } })
         line?.close()
         this.#lost(info)
       },
-    )
+    })
   }
 
   #send(command: ClientCommand): void {

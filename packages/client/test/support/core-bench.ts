@@ -25,6 +25,7 @@ export interface BenchOptions {
   readonly window?: number
   readonly resumes?: SavedSession | undefined
   readonly restsWhenIdle?: boolean
+  readonly seedConnectAtMostMs?: number | undefined
   readonly limits?: Partial<ClientLimits>
 }
 
@@ -56,6 +57,7 @@ export class CoreBench {
       resumes: options.resumes,
       seed: 7,
       restsWhenIdle: options.restsWhenIdle ?? false,
+      seedConnectAtMostMs: options.seedConnectAtMostMs,
       limits: { ...defaultClientLimits, ...options.limits },
     }
     this.core = new ClientCore(all)

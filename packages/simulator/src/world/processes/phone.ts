@@ -5,8 +5,8 @@ import type { PhonePlan } from '../plan/phone-plan.js'
 import type { WorldParts } from '../world-parts.js'
 import { LibraryShell } from './library-shell.js'
 
-/** The library's default in a browser. */
-const pageLimits = { ackWaitMs: 10_000 } as const
+/** The library's defaults in a browser. */
+const pageLimits = { ackWaitMs: 10_000, windowBytes: 262_144 } as const
 
 export class Phone {
   readonly isAlive = true
