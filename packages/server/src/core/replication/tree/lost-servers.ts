@@ -18,6 +18,8 @@ type MemberState = NonNullable<ServerMessageOf<'REPORT'>['states']>[number]
 const memberStates: readonly MemberState['state'][] = ['present', 'lost', 'left']
 /** Limits the states in one report. Peers reject more than 1,024. */
 const maxMemberStates = 128
+/** A state that looks expired is still passed on for this long, since its time is by another server's clock. */
+const newsMs = 10_000
 
 export interface LostServersNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
   readonly role: Pick<RoleKeeper, 'now'>
@@ -28,6 +30,7 @@ export interface LostServersNeeds extends Pick<Shared, 'options' | 'self' | 'tim
 
 export class LostServers implements TreeListener {
   readonly #states = new Map<ServerName, MemberState>()
+  readonly #heardMs = new WeakMap<MemberState, number>()
 
   constructor(private readonly needs: LostServersNeeds) {}
 
@@ -119,8 +122,9 @@ export class LostServers implements TreeListener {
   }
 
   #keep(state: MemberState): void {
-    if (!this.#isCurrent(state)) return
+    if (this.needs.options.timing.lostForMs === undefined) return
     this.#states.set(state.name, state)
+    this.#heardMs.set(state, this.needs.time.nowMs)
     if (this.#states.size > maxMemberStates) {
       const kept = new Set(this.#current())
       for (const [name, each] of this.#states) if (!kept.has(each)) this.#states.delete(name)
@@ -136,9 +140,10 @@ export class LostServers implements TreeListener {
       .slice(0, maxMemberStates)
   }
 
-  #isCurrent({ atMs }: MemberState): boolean {
-    const { lostForMs } = this.needs.options.timing
-    return lostForMs !== undefined && this.needs.time.nowMs - atMs < lostForMs
+  #isCurrent(state: MemberState): boolean {
+    const { lostForMs = 0 } = this.needs.options.timing
+    const { nowMs } = this.needs.time
+    return nowMs - state.atMs < lostForMs || nowMs - this.#heardMs.get(state)! < Math.min(newsMs, lostForMs)
   }
 }
 
