@@ -50,10 +50,15 @@ export class TotalOrder extends Checker implements Observer {
     const { coverage, forks } = this.run
     const counter = coverage.of('all subscribers see one order', 'deliveries')
     const finalIndexes = positionsByKey(log)
-    for (const [{ options }, { stretches }] of this.#seen)
+    for (const [{ host, options }, { stretches }] of this.#seen)
       for (const stretch of stretches) {
         this.hasDiffered ||= disagreement(stretch, finalIndexes) !== undefined
-        const checked = stretch.filter((delivery) => counter.checksUnless(forks.at(delivery)?.excuse))
+        // A client that returns from a second cluster reads the log from its start, even if it first began later.
+        const founding = forks.seenBy(host).find(({ first }) => first === 1)
+        const began = founding && stretch.find((delivery) => forks.at(delivery) === undefined)
+        const excuseFor = (delivery: Delivery): string | undefined =>
+          (forks.at(delivery) ?? (delivery.index < (began?.index ?? 0) ? founding : undefined))?.excuse
+        const checked = stretch.filter((delivery) => counter.checksUnless(excuseFor(delivery)))
         const what = disagreement(checked, finalIndexes)
         if (what !== undefined) this.accuse('I3 one order', `${options.name} got ${what}`)
       }
