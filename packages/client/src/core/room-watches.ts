@@ -96,8 +96,8 @@ export class RoomWatches {
   }
 
   subscribed(subscription: unknown): void {
-    const fetch = this.#fetches.get(subscription as number)
-    if (fetch !== undefined) fetch.hasBegun = true
+    const pending = this.#fetches.get(subscription as number)
+    if (pending !== undefined) pending.hasBegun = true
   }
 
   /** Unsubscribes all watches, so that the next login brings no backlog of member changes. */
