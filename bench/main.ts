@@ -8,6 +8,7 @@ import { runAnnouncements } from './announcements.js'
 import { measureFailover } from './clock-failover.js'
 import { runGrowth } from './growth.js'
 import { measureHealing } from './healing.js'
+import { fullLogRows, runFullLog } from './history/full-log.js'
 import { runHistory } from './history/index.js'
 import { runScaling } from './history/scaling.js'
 import { peersUsage, runPeers } from './peers/index.js'
@@ -43,6 +44,7 @@ npm run bench -- ${Object.keys(ownBenches).join('|')} …
 npm run bench -- phone [--rounds N] [--json]       a page on a slow link, beside Socket.IO (needs root)
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
+npm run bench -- full-log [ROW…] [--case WORD]      costs with a full log: ${fullLogRows.join(', ')}
 npm run bench -- scaling [WORD]                     CPU per request, by the number of topics and ACL rules
 npm run bench -- quotas [NAME…]                     the heap that one user can fill
 ${soakUsage}`
@@ -63,6 +65,10 @@ if (argv[0] === 'announcements') {
 }
 if (argv[0] === 'history') {
   await runHistory(argv.slice(1))
+  process.exit(0)
+}
+if (argv[0] === 'full-log') {
+  await runFullLog(argv.slice(1))
   process.exit(0)
 }
 if (argv[0] === 'scaling') {

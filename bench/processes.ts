@@ -27,6 +27,8 @@ export interface PeerClockProcess {
 interface Status {
   readonly role: 'root' | 'child' | 'orphan'
   readonly children: readonly unknown[]
+  readonly log: { readonly bytes: number }
+  readonly history?: { readonly messages: number }
 }
 
 export class BenchCluster {
