@@ -91,6 +91,8 @@ export interface CursorBody {
      * for all its subscriptions.
      */
     readonly held?: boolean | undefined
+    /** If set, the cursor moves only if it has reached this position. Requires feature level 7. */
+    readonly from?: LogPosition | undefined
   }[]
 }
 
@@ -198,7 +200,12 @@ export const durableBodyShape: Check<DurableBody> = record({
 export const cursorBodyShape: Check<CursorBody> = record({
   device: recipient,
   cursors: list(
-    record({ filter: text(maxTopicBytes), after: logPositionShape, held: maybe(flag) }),
+    record({
+      filter: text(maxTopicBytes),
+      after: logPositionShape,
+      held: maybe(flag),
+      from: maybe(logPositionShape),
+    }),
     maxFilters,
   ),
 })

@@ -58,7 +58,7 @@ type Cursors = NonNullable<Confirmation['cursors']>
 interface Hold {
   readonly visit: string
   readonly atMs: number
-  /** The applied index of the client's server when the confirmation was sent. */
+  /** The applied index of the client's server at its first login. A resumed session keeps its positions. */
   readonly appliedUpTo: number
   readonly cursors: Cursors
 }
@@ -92,12 +92,12 @@ export class Backlog extends Checker implements Observer {
 
   clientSays({ host }: ClientProcess, command: ClientCommand): void {
     if (command.command !== 'DELIVERED' || command.cursors === undefined) return
-    const connection = this.#logins.findLast(({ visit }) => visit === host)
+    const connection = this.#logins.find(({ visit }) => visit === host)
     if (connection === undefined) return
     this.#holds.push({
       visit: host,
       atMs: this.world.queue.nowMs,
-      appliedUpTo: connection.server.core.inspect().applied,
+      appliedUpTo: connection.appliedUpTo,
       cursors: command.cursors.filter(([, at]) => at < command.index),
     })
   }

@@ -66,6 +66,7 @@ interface PresenceBody {
     readonly filter: string
     readonly after: LineagePosition
     readonly held?: boolean
+    readonly from?: LineagePosition
   }[]
 }
 
@@ -186,8 +187,8 @@ export class PresenceModel {
     const user = this.users.get(device)
     if (user === undefined) return
     const delivered = Math.max(user.cursor, ...user.connections.map((each) => this.positionOf(each)))
-    for (const { filter, after, held } of cursors) {
-      if (!user.durable.has(filter)) continue
+    for (const { filter, after, held, from = [] } of cursors) {
+      if ((user.durable.get(filter) ?? -1) < this.#resolve(from)) continue
       user.durable.set(filter, Math.max(user.durable.get(filter)!, this.#resolve(after)))
       if (held === true) user.held.add(filter)
       else if (this.#resolve(after) >= delivered) user.held.delete(filter)

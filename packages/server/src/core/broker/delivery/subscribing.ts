@@ -299,8 +299,10 @@ export class Subscribing implements SessionListener {
     else answer()
   }
 
-  clientLeft({ id }: ClientState): void {
-    this.needs.topicReaders.forget(id)
+  clientLeft(client: ClientState): void {
+    const { durableCursors, topicReaders } = this.needs
+    durableCursors.left(client, topicReaders.filtersOf(client.id))
+    topicReaders.forget(client.id)
   }
 
   /** Another client's inbox is denied regardless of the ACLs. */

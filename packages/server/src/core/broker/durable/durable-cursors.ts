@@ -14,6 +14,7 @@ import {
   type LogIndex,
   type PresenceRow,
 } from '@jwp/protocol'
+import { levelSeven } from '@jwp/protocol/internal'
 import type { ClientState } from '../common/client-state.js'
 import { deviceOf, deviceRowOf, durableCursors, type DeviceRows } from './rows.js'
 import type { SessionParts } from '../sessions/parts.js'
@@ -26,6 +27,8 @@ interface Cursor {
   readonly filter: string
   readonly after: LogIndex
   readonly isHeld: boolean
+  /** The cursor moves only if it has reached this index. */
+  readonly from?: LogIndex
 }
 
 /** The most cursor updates per device that may wait to be applied. At this limit, reading from its client pauses. */
@@ -42,6 +45,8 @@ export class DurableCursors {
   readonly #served = new WeakMap<ClientState, Map<string, 'implied' | 'reported'>>()
   /** The last confirmation of each client that reports no cursors. */
   readonly #confirmed = new WeakMap<ClientState, readonly [index: LogIndex, epoch: string | undefined]>()
+  /** The filters with their own cursors that each client is still creating, with the indexes at which they begin. */
+  readonly #creating = new WeakMap<ClientState, ReadonlyMap<string, LogIndex>>()
 
   constructor(private readonly needs: DurableCursorsNeeds) {}
 
@@ -100,7 +105,24 @@ export class DurableCursors {
     const holds = filters
       .filter((filter) => known.get(filter)?.isHeld !== true && !this.#served.get(client)?.has(filter))
       .map((filter) => ({ filter, after: 0, isHeld: true }))
-    if (holds.length > 0 && this.needs.levelGate.open('cursor') === undefined) this.#publish(client, holds)
+    if (holds.length === 0 || this.needs.levelGate.open('cursor') !== undefined) return
+    this.#publish(client, holds)
+    if (client.features.tracksCursors || this.needs.levelGate.open(levelSeven) !== undefined) return
+    const begun = holds.map(({ filter }) => [filter, at] as const)
+    this.#creating.set(client, new Map([...(this.#creating.get(client) ?? []), ...begun]))
+  }
+
+  /**
+   * Call when the client leaves. Its last confirmation also covers the filters whose creation is not applied yet,
+   * unless another connection has created one of them with an earlier start. Only the log can tell that.
+   * @param subscribed the filters that the client has been receiving
+   */
+  left(client: ClientState, subscribed: ReadonlySet<string>): void {
+    const [after = 0, epoch] = this.#confirmed.get(client) ?? []
+    const changes = [...(this.#creating.get(client) ?? [])]
+      .filter(([filter, from]) => after > from && subscribed.has(filter))
+      .map(([filter, from]) => ({ filter, after, isHeld: true, from }))
+    if (changes.length > 0 && this.needs.log.epochAt(after) === epoch) this.#publish(client, changes)
   }
 
   /**
@@ -111,6 +133,9 @@ export class DurableCursors {
     // Check again whether the filters need their own cursors, since the device may have opened another connection
     // meanwhile.
     this.creating(client, filters, at)
+    const others = [...(this.#creating.get(client) ?? [])].filter(([filter]) => !filters.includes(filter))
+    if (others.length === 0) this.#creating.delete(client)
+    else this.#creating.set(client, new Map(others))
     const row = this.#rowOf(client)
     const asked = new Set(filters.filter((filter) => !this.#served.get(client)?.has(filter)))
     const behind = (row === undefined ? [] : durableCursors(row)).filter(
@@ -220,13 +245,15 @@ export class DurableCursors {
     const { log, ownEntries, readFlow } = this.needs
     const pending = this.#pending.get(device) ?? []
     this.#pending.set(device, pending)
-    if (pending.push(changes) >= maxPending) readFlow.pause(client, 'subscribing')
+    const isLast = changes[0]?.from !== undefined
+    if (pending.push(isLast ? [] : changes) >= maxPending && !isLast) readFlow.pause(client, 'subscribing')
     const body: CursorBody = {
       device,
-      cursors: changes.map(({ filter, after, isHeld }) => ({
+      cursors: changes.map(({ filter, after, isHeld, from }) => ({
         filter,
         after: log.lineageUpTo(after).slice(-maxPositionTerms),
         ...(isHeld ? { held: true } : {}),
+        ...(from !== undefined && { from: log.lineageUpTo(from).slice(-maxPositionTerms) }),
       })),
     }
     ownEntries.publishJson('cursor', body, () => {

@@ -84,10 +84,10 @@ export function rowAfterCursors(
 ): PresenceRow {
   const positions = new Map(row.durable)
   const held = new Set(row.held)
-  for (const { filter, after: position, held: isHeld = false } of cursors) {
+  for (const { filter, after: position, held: isHeld = false, from } of cursors) {
     const after = resolve(position)
     const before = positions.get(filter)
-    if (before === undefined) continue
+    if (before === undefined || (from !== undefined && before < resolve(from))) continue
     positions.set(filter, Math.max(before, after))
     if (isHeld) held.add(filter)
     else if (after >= delivered) held.delete(filter)
