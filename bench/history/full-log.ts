@@ -168,7 +168,10 @@ const rows: Readonly<Record<string, readonly Case[]>> = {
     ['full log', commands({ servers: 3, flags: [...smallLog, '--retention-age', '20s'] }, 30_000)],
     ['full log, 30-day policy', commands({ servers: 3, flags: smallLog, policyMs: month }, 30_000)],
   ],
-  slow: [['200 messages/s', commands({ flags: ['--retention-age', '5s'], policyMs: 20_000 }, 40_000, 200)]],
+  slow: [
+    ['empty log', commands({ flags: [], policyMs: month }, 5_000, 200)],
+    ['full log', commands({ flags: ['--retention-age', '5s'], policyMs: 20_000 }, 30_000, 200)],
+  ],
   topics: [1, 5_000, 50_000].map((topics) => [`${topics} topics`, ingest(500_000, topics)]),
   messages: [500_000, 5_000_000].map((count) => [`${count} messages`, ingest(count, devices)]),
   backlog: [10, 5_000].map((topics) => [`${topics} topics`, backlog(topics)]),

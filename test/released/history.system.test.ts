@@ -95,7 +95,78 @@ test('release 873154ce can read a current data folder and snapshot, despite thei
   await cluster.kill('b')
   current.child.kill('SIGTERM')
   t.is(await current.ended, 0)
+  t.is(await cluster.start('downgrade', 0, ['downgrade', '--data', join(cluster.folder, 'a')]).ended, 0)
   await cluster.startServer('a', undefined, flags, { program })
   await chat.publish('a', [901])
   t.deepEqual((await chat.read('a')).numbers, numbers(602, 902))
+})
+
+test('history survives a rolling upgrade from release fde71e2d, a rollback and a second upgrade under load', async (t) => {
+  const { jwp: old } = await buildOf('fde71e2d')
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
+  const workload = new Workload(t, cluster)
+  const folderOf = (letter: string): string => join(cluster.folder, letter)
+  const start = (letter: string, parent?: string, program?: string) =>
+    cluster.startServer(
+      letter,
+      parent,
+      [...smallLog, '--data', folderOf(letter)],
+      program === undefined ? {} : { program },
+    )
+  const downgrade = async (letter: string) => {
+    const command = cluster.start(`downgrade-${++commands}`, 0, ['downgrade', '--data', folderOf(letter)])
+    return [await command.ended, command.printed()] as const
+  }
+  let [published, commands] = [0, 0]
+  const publishAndRead = async (): Promise<void> => {
+    await chat.publish('a', numbers(published, (published += 200)))
+    const left = numbers(0, published).filter((n) => n >= 200 || n % 3 !== 1)
+    for (const letter of published > 200 ? ['a', 'b'] : [])
+      t.deepEqual(await chat.read(letter), { numbers: left })
+  }
+  /** @param copies whether the server may have to copy its history from the other */
+  const replace = async (letter: string, parent: string, program?: string, copies = false): Promise<void> => {
+    cluster.server(letter).child.kill('SIGTERM')
+    t.is(await cluster.server(letter).ended, 0)
+    if (program !== undefined && !copies) t.like(await downgrade(letter), [0])
+    await start(letter, parent, program)
+    await cluster.untilOneTree('a', 'b')
+    await workload.untilAcknowledged(10)
+    await publishAndRead()
+    t.is(
+      readdirSync(folderOf(letter)).some((name) => name.startsWith('aside-')),
+      copies,
+    )
+    t.notRegex(cluster.server(letter).printed(), /is (corrupt|damaged)/)
+  }
+
+  await cluster.startClock()
+  await start('a', undefined, old)
+  await start('b', 'a', old)
+  await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '30d')
+  await workload.join('a', 'b')
+  await workload.publishSteadily()
+  await publishAndRead()
+  await chat.operate('a', 'purge', 'chat/room-1')
+  await publishAndRead()
+  for (const program of [undefined, old, undefined]) {
+    await replace('b', 'a', program)
+    t.is(/migrated \d+ MiB of history/.test(cluster.server('b').printed()), program === undefined)
+    await replace('a', 'b', program)
+  }
+  t.regex((await downgrade('a'))[1], /stop it/)
+  // Without the command, the old release sets the history aside rather than misread it.
+  await replace('b', 'a', old, true)
+  await workload.assertDelivery()
+
+  await cluster.kill('b')
+  await start('b', 'a')
+  await cluster.untilOneTree('a', 'b')
+  await chat.operate('a', 'level', '7')
+  await publishAndRead()
+  await cluster.kill('a')
+  const [code, printed] = await downgrade('a')
+  t.is(code, 1)
+  t.regex(printed, /at feature level 7/)
 })

@@ -100,7 +100,7 @@ test.serial('a public entry point exports only released names and listed additio
         exports?: object
       }
       return Object.entries(exports)
-        .filter(([path, target]) => path !== './internal' && typeof target === 'object')
+        .filter(([path, target]) => !path.endsWith('/internal') && typeof target === 'object')
         .map(([path]) => name + path.slice(1))
     })
   t.true(entryPoints.includes('@jwp/client'))

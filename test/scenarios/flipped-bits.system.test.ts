@@ -1,6 +1,6 @@
 /**
  * A single flipped bit in any kind of file must never corrupt data silently. The file is refused or repaired, the flip
- * has no effect, or one history chunk is reported as damaged.
+ * has no effect, or one record of the history is reported as damaged.
  * `JWP_FLIPS` sets the number of flips per kind of file, and `JWP_FLIPS_SEED` their seed.
  */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { connect } from '@jwp/client'
 import { sessionFromText } from '@jwp/client/core'
 import { asServerName, entriesIn } from '@jwp/protocol'
+import { ClosedHistory } from '@jwp/server/core/internal'
 import test from 'ava'
 import fc from 'fast-check'
 import type * as CeilingModule from '../../packages/clock-server/src/shell/ceiling-file.js'
@@ -62,15 +63,15 @@ async function logIn(path: string): Promise<unknown> {
   return { ...restored, runs: entries, contacts, secret }
 }
 
-async function historyIn(path: string): Promise<{ index: unknown; contents: unknown[]; warning: unknown }> {
-  const { store, close, warning } = await openHistory({ path, sync: false })
-  const topics = [...store.topics()]
-  const chunks = topics.flatMap(([topic]) => [...store.ofTopic(topic, 0)])
-  const index = [store.state(), topics, chunks, [...store.ofEpoch(chunks[0]!.batch.epoch, 0)]]
-  const contents = chunks.map((chunk) => store.read(chunk))
-  await store.write({ remove: chunks.slice(0, 1), add: [], topics: [], state: store.state() })
-  await close()
-  return { index, contents, warning }
+async function historyIn(path: string) {
+  const { files, warnings } = await openHistory({ path, sync: false })
+  const history = new ClosedHistory(files)
+  const parts = [...history.copy().parts]
+  files.close()
+  const text = Buffer.concat(parts.flatMap(({ add }) => add.map(([, content]) => content))).toString('latin1')
+  const messages = [...text.matchAll(/"n":\d+,"\w+":"x*"/g)].map(String).sort()
+  const { coverage } = parts.at(-1)!.state as { coverage: unknown }
+  return { messages, coverage, warnings: [...warnings, ...history.store.segments.warnings] }
 }
 
 test.serial('a flipped bit in a data folder or a backup is detected, repaired or harmless', async (t) => {
@@ -110,11 +111,12 @@ test.serial('a flipped bit in a data folder or a backup is detected, repaired or
         (found) => (isDeepStrictEqual(found, log) ? 'no effect' : 'CHANGED'),
         (error: Error) => (/is damaged \(.+\): restore it/.test(error.message) ? 'refused' : error.message),
       )
-    const { index, contents, warning } = await historyIn(path)
-    const changed = contents.filter((content, k) => !isDeepStrictEqual(content, history.contents[k]))
-    if (!isDeepStrictEqual(index, history.index)) return `CHANGED ${String(warning)}`
-    if (name.endsWith('.segment')) return isDeepStrictEqual(changed, ['damaged']) ? 'one chunk' : 'CHANGED'
-    return changed.length > 0 ? 'CHANGED' : warning === undefined ? 'no effect' : 'repaired'
+    const { messages, coverage, warnings } = await historyIn(path)
+    if (messages.some((message) => !history.messages.includes(message))) return 'CHANGED'
+    const lost = history.messages.length - messages.length
+    if (isDeepStrictEqual(coverage, history.coverage))
+      return lost > 0 ? 'LOST' : warnings.length > 0 ? 'repaired' : 'no effect'
+    return lost === 1 && name.endsWith('.segment') && warnings.length === 1 ? 'one record' : `${lost} LOST`
   }
   const check = async (name: string, bit: number, allowed: RegExp): Promise<void> => {
     reset()
@@ -124,21 +126,16 @@ test.serial('a flipped bit in a data folder or a backup is detected, repaired or
     if (!allowed.test(outcome)) wrong.push(`${name}, byte ${bit >> 3}, bit ${bit & 7}: ${outcome}`)
   }
 
-  const segment = readdirSync(join(original, 'history')).find((name) => name.endsWith('.segment'))!
-  for (const name of ['data.mdb', 'journal-1', 'folder.json', 'history/data.mdb', `history/${segment}`]) {
+  t.true(history.messages.length >= 50)
+  const historyFiles = readdirSync(join(original, 'history')).map((name) => `history/${name}`)
+  for (const name of ['data.mdb', 'journal-1', 'folder.json', ...historyFiles]) {
     const bits = bitsToFlip(name, readFileSync(join(original, name)))
-    for (const bit of name.endsWith('.mdb') ? bits : bits.slice(0, Math.ceil(flips / 4)))
-      await check(name, bit, /^(?:no effect|refused|repaired|one chunk)$/)
+    for (const bit of /\.(mdb|segment)$/.test(name) ? bits : bits.slice(0, Math.ceil(flips / 4)))
+      await check(name, bit, /^(?:no effect|refused|repaired|one record)$/)
   }
   const tables = readFileSync(join(original, 'data.mdb'))
   for (const key of ['policies/chat/#', 'purges/chat/1'])
     await check('data.mdb', 8 * (tables.lastIndexOf(key) + key.length - 1), /^(?:refused|no effect)$/)
-  // The first pointer in the list of free pages, the pointer to the tables, and the older transaction's id.
-  const index = readFileSync(join(original, 'history/data.mdb'))
-  const meta = index.readUInt32LE(152) > index.readUInt32LE(4_096 + 152) ? 0 : 4_096
-  await check('history/data.mdb', 8 * (4_096 * index.readUInt32LE(meta + 88) + 24) + 5, /^repaired$/)
-  await check('history/data.mdb', 8 * (meta + 136), /^repaired$/)
-  await check('history/data.mdb', 8 * (4_096 - meta + 153) + 7, /^repaired$/)
   t.log(outcomes)
   t.deepEqual(wrong, [])
 

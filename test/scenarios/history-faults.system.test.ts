@@ -20,38 +20,34 @@ async function startCluster(t: ExecutionContext, ...others: string[]) {
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
   await chat.publish('a', all)
   for (const letter of ['a', ...others]) await chat.untilArchived(letter, 450)
-  /**
-   * Changes the key of every row of one topic, which is beyond repair. Writes in place, since the file is
-   * memory-mapped.
-   */
-  const corruptIndex = (letter: string): void => {
-    const path = join(cluster.folder, letter, 'history', 'data.mdb')
-    const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
-    for (let at = -1; (at = bytes.indexOf('chat/room-1', at + 1)) >= 0;) writeSync(file, '?', at + 10)
-    closeSync(file)
+  /** Flips a bit at each place where the text occurs in these files of the history, in place. */
+  const flipEach = (letter: string, names: RegExp, text: string): void => {
+    const folder = join(cluster.folder, letter, 'history')
+    for (const name of readdirSync(folder).filter((each) => names.test(each))) {
+      const [bytes, file] = [readFileSync(join(folder, name)), openSync(join(folder, name), 'r+')]
+      for (let at = -1; (at = bytes.indexOf(text, at + 1, 'latin1')) >= 0;)
+        writeSync(file, Buffer.of(bytes[at]! ^ 4), 0, 1, at)
+      closeSync(file)
+    }
   }
-  return { cluster, chat, start, corruptIndex }
+  return { cluster, chat, start, flipEach }
 }
 
 test.serial(
-  'a running server moves a corrupt history index aside, and its readers wait until the history is copied from a peer',
+  'the readers of a running server with a corrupt history wait until the messages are copied from a peer',
   async (t) => {
-    const { cluster, chat, start, corruptIndex } = await startCluster(t, 'b')
-    corruptIndex('b')
+    const { cluster, chat, start, flipEach } = await startCluster(t, 'b')
+    flipEach('b', /segment$/, 'chat/room-1')
     t.deepEqual(await chat.read('b'), { numbers: all })
-    t.regex(
-      cluster.server('b').printed(),
-      /history index in .* is unusable \(.*checksum\): moved the history/,
-    )
+    t.regex(cluster.server('b').printed(), /history file .*\.segment is corrupt/)
 
-    corruptIndex('b')
+    flipEach('b', /segment$/, '"n":1')
     const reader = await connect({ servers: [`localhost:${cluster.server('b').port}`] })
     t.teardown(() => reader.close({ now: true }))
     const replayed: unknown[] = []
     for await (const { activity } of reader.subscribe('chat/#', { from: { last: all.length } }))
       if (replayed.push(activity['n']) && activity['n'] === all.at(-1)) break
     t.deepEqual(replayed, all)
-    t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 2)
 
     await chat.publish('b', numbers(600, 900))
     await chat.untilArchived('b', 750)
@@ -61,40 +57,42 @@ test.serial(
   },
 )
 
-test.serial('without a peer, flipped bits cost only the messages of a damaged chunk', async (t) => {
-  const { cluster, chat } = await startCluster(t)
-  const flipEach = (name: string, text: string, limit: number): void => {
-    const path = join(cluster.folder, 'a', 'history', name)
-    const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
-    for (let at = -1, k = 0; k < limit && (at = bytes.indexOf(text, at + 1, 'latin1')) >= 0; k++)
-      writeSync(file, Buffer.of(bytes[at + text.length - 1]! ^ 4), 0, 1, at + text.length - 1)
-    closeSync(file)
-  }
-  // Corrupt this topic's keys in the `by-topic` index. Each key starts with the topic's length (11) in two bytes.
-  flipEach('data.mdb', '\0\x0bchat/room-1', Infinity)
-  t.deepEqual(await chat.read('a'), { numbers: all })
-  t.regex(cluster.server('a').printed(), /history index in .* was corrupt \(.*\) and has been repaired/)
+test.serial(
+  'a server moves a history with an unusable manifest aside, and copies it from a peer',
+  async (t) => {
+    const { cluster, chat, start, flipEach } = await startCluster(t, 'b')
+    await cluster.kill('b')
+    flipEach('b', /manifest/, '"moment"')
+    await start('b', 'a')
+    await chat.untilArchived('b', 450)
+    t.deepEqual(await chat.read('b'), { numbers: all })
+    t.regex(cluster.server('b').printed(), /history in .* is unusable \(.*manifest.*\): moved the history/)
+    t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 1)
+  },
+)
 
-  flipEach('0000000001.segment', '"n":100,', 1)
-  const { numbers: left, gap } = await chat.read('a')
-  const lost = all.filter((n) => !left.includes(n))
-  t.is(gap, 'removed')
-  t.true(lost.includes(100) && lost.length <= 5 && lost.every((n) => n % 3 === 1), String(lost))
+test.serial('without a peer, a flipped bit costs only the message that it hit', async (t) => {
+  const { cluster, chat, start, flipEach } = await startCluster(t)
+  await cluster.kill('a')
+  flipEach('a', /(index|manifest-a)$/, 'chat/room-1')
+  flipEach('a', /manifest-a$/, '"moment"')
+  await start('a')
+  t.deepEqual(await chat.read('a'), { numbers: all })
+
+  flipEach('a', /segment$/, '"n":100,')
+  t.deepEqual(await chat.read('a'), { numbers: all.filter((n) => n !== 100), gap: 'removed' })
   t.regex(cluster.server('a').printed(), /0000000001\.segment is corrupt/)
 })
 
 test.serial(
-  'a server with a corrupt history index gives a peer no silently incomplete copy, and both report a gap',
+  'a server with a corrupt history gives a peer no silently incomplete copy, and both report a gap',
   async (t) => {
-    const { cluster, chat, start, corruptIndex } = await startCluster(t)
-    corruptIndex('a')
+    const { cluster, chat, start, flipEach } = await startCluster(t)
+    flipEach('a', /segment$/, '"n":100,')
     await start('b', 'a')
-    await until('a has noticed', () => cluster.server('a').printed().includes('is unusable'))
-    for (const letter of ['a', 'b']) {
-      const { numbers: left, gap } = await chat.read(letter)
-      t.is(gap, 'removed')
-      t.deepEqual(left, all.slice(-left.length))
-    }
+    await until('a has noticed', () => cluster.server('a').printed().includes('is corrupt'))
+    for (const letter of ['a', 'b'])
+      t.deepEqual(await chat.read(letter), { numbers: all.filter((n) => n !== 100), gap: 'removed' })
   },
 )
 

@@ -14,6 +14,7 @@ import ConfigCommand from './commands/config.js'
 import DashboardCommand from './commands/dashboard.js'
 import DemoCommand from './commands/demo.js'
 import DoctorCommand from './commands/doctor.js'
+import DowngradeCommand from './commands/downgrade.js'
 import DrainCommand from './commands/drain.js'
 import LevelCommand from './commands/level.js'
 import EventsCommand from './commands/events.js'
@@ -74,6 +75,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     level: LevelCommand,
     backup: BackupCommand,
     restore: RestoreCommand,
+    downgrade: DowngradeCommand,
   },
   TEST: { demo: DemoCommand, chaos: ChaosCommand, sim: SimCommand },
   SHELL: { completion: CompletionCommand },

@@ -4,6 +4,7 @@ export { deadLetterIn, deadReasons, errorTextOf, maxErrorLength, metaOfDeadLette
 export { entryCountOf, unpackMixedLog } from './entry-block.js'
 export { isShort, joinedInLog, RunBuilder, runsOfLines, uniformFrom, uniformRuns } from './mixed-runs.js'
 export { pooledBytes } from './byte-writer.js'
+export { codesOfLength } from './char-codes.js'
 export { hasMetaMember, stampOf } from './message-meta.js'
 export { readPayload, writeRecord } from './record-codec.js'
 export { unpackMessage } from './packed-wire.js'

@@ -17,200 +17,153 @@ import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import type { Chunk } from '@jwp/server/core'
-import { checkHistory, openHistory } from '#dist/shell/disk/history/open-history.js'
-import { epochKey } from '#dist/shell/disk/history/rows.js'
-import { DamagedData } from '#dist/shell/disk/record.js'
 import { setAside } from '#dist/shell/disk/set-aside.js'
-import {
-  adding,
-  chunkAt,
-  conditionOf,
-  contentOf,
-  epoch,
-  newFolder,
-  noChange,
-  segmentBytes,
-  segmentFiles,
-  until,
-} from './support/history-fixtures.js'
+import { newFolder, openStore, segmentBytes, segmentFiles, segmentText } from './support/history-fixtures.js'
+import { bodyOf, coverageUpTo, epoch, indexesIn, messageAt, range } from './support/stored-messages.js'
 
-const chunks = Array.from({ length: 30 }, (_, k) => chunkAt(k + 1))
+const all = range(1, 31)
 const writer = fileURLToPath(new URL('support/write-history.js', import.meta.url))
 
-async function open(path: string, scrubDelayMs = 3_600_000) {
-  const history = await openHistory({ path, sync: false, segmentBytes: 10_000, scrubDelayMs })
-  const damaged: Chunk[] = []
-  const warnings: string[] = []
-  history.store.start({ onDamaged: (found) => damaged.push(...found), warn: (info) => warnings.push(info) })
-  const notIntact = (among = chunks): Chunk[] =>
-    among.filter((chunk) => conditionOf(history.store, chunk) !== 'intact')
-  return { ...history, damaged, warnings, notIntact }
-}
-
-/** Three segments of ten chunks. */
+/** Three full segments of ten messages. */
 async function filledFolder(t: ExecutionContext): Promise<string> {
   const path = newFolder(t)
-  const { store, close } = await open(path)
-  for (const at of [0, 10, 20]) await store.write({ ...adding(chunks.slice(at, at + 10)), state: at })
-  await close()
+  const { store, settle } = await openStore(path)
+  store.add(all.map((index) => messageAt(index)))
+  await settle({ coverage: coverageUpTo(30) })
   return path
 }
 
-function rewrite(file: string, change: (bytes: Buffer) => unknown): void {
+function flipMessage(file: string, index: number): void {
   const bytes = readFileSync(file)
-  change(bytes)
+  bytes[bytes.indexOf(bodyOf(index))]! ^= 1
   writeFileSync(file, bytes)
 }
 
-const flip = (file: string, at: number): void => rewrite(file, (bytes) => (bytes[at]! ^= 1))
-
 test('opening the history discards a torn write and an uncommitted segment file', async (t) => {
   const path = await filledFolder(t)
+  const before = segmentBytes(path)
   t.is(statSync(segmentFiles(path)[0]!).mode & 0o777, 0o600)
   appendFileSync(segmentFiles(path)[2]!, 'torn')
   writeFileSync(join(path, 'history', '0000000004.segment'), 'uncommitted')
-  const { store, close, notIntact } = await open(path)
-  t.is(segmentBytes(path), 30_000)
-  t.deepEqual(notIntact(), [])
-  t.is(store.state(), 20)
-  t.true(store.diskBytes! >= store.spareBytes)
-  await close()
+  const { store, files, settle } = await openStore(path)
+  await settle()
+  t.is(segmentBytes(path), before)
+  t.deepEqual([indexesIn(store.read()), store.state.coverage], [all, coverageUpTo(30)])
+  t.true(files.diskBytes! >= store.store.spareBytes)
 })
 
-for (const [fault, harm, lost, scrubDelayMs] of [
-  ['a flipped byte', (file: string) => flip(file, 3_500), chunks.slice(23, 24), 0],
-  ['a truncated segment', (file: string) => truncateSync(file, 7_500), chunks.slice(27), undefined],
-  ['a missing segment', (file: string) => rmSync(file), chunks.slice(20), undefined],
+for (const [fault, harm, lost] of [
+  ['a flipped byte', (file: string) => flipMessage(file, 24), [24]],
+  ['a truncated segment', (file: string) => truncateSync(file, 7_500), range(28, 31)],
+  ['a missing segment', (file: string) => rmSync(file), range(21, 31)],
 ] as const)
   test(`${fault} is reported with the file's name, and can be repaired`, async (t) => {
     const path = await filledFolder(t)
     const file = segmentFiles(path)[2]!
     harm(file)
-    const { store, close, damaged, warnings, notIntact } = await open(path, scrubDelayMs)
-    await until(() => damaged.length > 0)
-    t.deepEqual(damaged, lost)
-    t.deepEqual(notIntact(), lost)
-    t.is(store.read(lost[0]!), 'damaged')
-    t.is(warnings.length, 1)
-    t.true(warnings[0]!.includes(file))
-    await store.write({ ...adding(lost), remove: lost })
-    t.deepEqual(notIntact(), [])
-    await close()
+    const { store, settle } = await openStore(path)
+    // A file that is too short is noticed without the scrubber.
+    if (lost.length === 1) store.store.scrubSoon()
+    await settle()
+    t.like(store.segments.damage, [{ range: { from: lost[0] - 1, to: lost.at(-1) } }])
+    t.deepEqual(
+      indexesIn(store.read()),
+      all.filter((index) => !(lost as readonly number[]).includes(index)),
+    )
+    t.is(store.segments.warnings.length, 1)
+    t.true(store.segments.warnings[0]!.includes(file))
+    store.add(
+      lost.map((index) => messageAt(index)),
+      'elsewhere',
+    )
+    await settle()
+    t.deepEqual([indexesIn(store.read()), store.topics.count], [all, 30])
   })
 
-test('removing history chunks frees disk space, also in the active segment, and a damaged chunk is still detected after compaction', async (t) => {
+test('removing messages frees disk space, and compaction reports a damaged message instead of moving it', async (t) => {
   const path = await filledFolder(t)
-  flip(segmentFiles(path)[1]!, 0)
-  const { store, close, damaged, notIntact } = await open(path)
-  const kept = [chunks[10]!, chunks[15]!, chunks[29]!]
-  await store.write({ ...noChange, remove: chunks.filter((chunk) => !kept.includes(chunk)) })
-  t.true(segmentBytes(path) <= 23_000)
-  await until(() => segmentBytes(path) === 3_000)
-  t.deepEqual(notIntact(kept), [chunks[10]])
-  t.is(store.read(chunks[10]!), 'damaged')
-  t.deepEqual(damaged, [chunks[10]])
-  await store.write({ ...noChange, remove: kept })
-  t.deepEqual(segmentFiles(path), [])
-  await close()
+  flipMessage(segmentFiles(path)[0]!, 1)
+  const { store, settle } = await openStore(path)
+  store.remove((index) => ![1, 6, 16, 30].includes(index))
+  await settle()
+  t.true(segmentBytes(path) < 23_000)
+  t.deepEqual(indexesIn(store.read()), [6, 16, 30])
+  t.like(store.segments.damage, [{ range: { from: 0, to: 1 } }])
+  store.remove(() => true)
+  await settle()
+  t.deepEqual(
+    readdirSync(join(path, 'history')).filter((name) => !name.includes('manifest')),
+    [],
+  )
 })
 
 for (const isRestarted of [false, true])
-  test(`removed history chunks are overwritten even if their segment file is kept${isRestarted ? ', after a restart too' : ''}`, async (t) => {
+  test(`removed messages are overwritten even if their segment file is kept${isRestarted ? ', after a restart too' : ''}`, async (t) => {
     const path = await filledFolder(t)
-    let history = await open(path)
-    const removed = [chunks[10]!, chunks[14]!, chunks[19]!]
-    await history.store.write({ ...noChange, remove: removed })
-    if (isRestarted) history = await history.close().then(() => open(path))
-    const file = segmentFiles(path)[1]!
-    await until(() => removed.every((chunk) => !readFileSync(file).includes(contentOf(chunk).subarray(0, 9))))
-    t.deepEqual(history.notIntact(), removed)
-    t.is(segmentBytes(path), 30_000)
-    await history.close()
+    let history = await openStore(path)
+    await history.settle()
+    const [before, removed] = [segmentBytes(path), [11, 15, 20]]
+    history.store.remove((index) => removed.includes(index))
+    await history.settle()
+    if (isRestarted) history = await openStore(path)
+    else history.store.store.eraseSoon()
+    await history.settle()
+    const left = all.filter((index) => !removed.includes(index))
+    t.deepEqual(
+      all.filter((index) => segmentText(path).includes(`<${epoch} ${index}>`)),
+      left,
+    )
+    t.deepEqual([indexesIn(history.store.read()), segmentBytes(path)], [left, before])
   })
 
-test('abandoned history iterators use up no LMDB reader slots, and reads keep few files open', async (t) => {
-  const { store, close, notIntact } = await open(newFolder(t))
-  const many = Array.from({ length: 300 }, (_, k) => chunkAt(k + 1, 10_000))
-  for (const chunk of many) {
-    await store.write(adding([chunk]))
-    t.deepEqual(store.ofEpoch(epoch, 0)[Symbol.iterator]().next().value, many[0])
-  }
-  t.deepEqual(notIntact(many), [])
-  t.true(readdirSync('/dev/fd').length < many.length)
-  await close()
+test('reads of the history keep few files open', async (t) => {
+  const { store, settle } = await openStore(newFolder(t))
+  const many = range(1, 301)
+  store.add(many.map((index) => messageAt(index, 'a', 10_000)))
+  await settle()
+  const before = readdirSync('/dev/fd').length
+  t.deepEqual(indexesIn(store.read()), many)
+  t.true(readdirSync('/dev/fd').length <= before + 64)
 })
 
 for (const [fault, harm] of [
   ['missing', (file: string) => rmSync(file)],
   ['empty', (file: string) => truncateSync(file, 0)],
-  ['truncated', (file: string) => truncateSync(file, 8_192)],
-  ['not an LMDB file', (file: string) => writeFileSync(file, 'text')],
-  ['overwritten', (file: string) => rewrite(file, (bytes) => bytes.fill(0xa5, 8_192))],
-] as const)
-  test(`a history whose index is ${fault} is set aside`, async (t) => {
+  ['overwritten', (file: string) => writeFileSync(file, readFileSync(file).fill(0xa5))],
+] as const) {
+  const harmAll = (path: string, ending: RegExp): void => {
+    for (const name of readdirSync(join(path, 'history')))
+      if (ending.test(name)) harm(join(path, 'history', name))
+  }
+
+  test(`a history loses nothing if its indexes and one copy of its manifest are ${fault}`, async (t) => {
     const path = await filledFolder(t)
-    harm(join(path, 'history', 'data.mdb'))
-    const { store, close, warning, notIntact } = await open(path)
+    harmAll(path, /(index|manifest-a)$/)
+    await (await openStore(path)).settle()
+    harmAll(path, /manifest-b$/)
+    const { store, warnings } = await openStore(path)
+    t.deepEqual([indexesIn(store.read()), store.state.coverage, warnings], [all, coverageUpTo(30), []])
+  })
+
+  test(`a history whose manifest is ${fault} in both copies is set aside`, async (t) => {
+    const path = await filledFolder(t)
+    const before = segmentBytes(path)
+    harmAll(path, /manifest-.$/)
+    const { store, warnings, settle } = await openStore(path)
     const aside = readdirSync(path).find((name) => name.startsWith('aside-'))!
-    t.true(warning?.includes(aside))
-    t.is(segmentBytes(join(path, aside)), 30_000)
-    t.is(store.state(), undefined)
-    await store.write(adding(chunks))
-    t.deepEqual(notIntact(), [])
-    await close()
+    t.true(warnings[0]?.includes(aside))
+    t.is(segmentBytes(join(path, aside)), before)
+    t.is(store.store.stored, undefined)
+    store.add(all.map((index) => messageAt(index)))
+    await settle()
+    t.deepEqual(indexesIn(store.read()), all)
   })
-
-test('damage deep in a large index is found in the background, and the next start repairs it', async (t) => {
-  const path = newFolder(t)
-  const first = await open(path)
-  await first.store.write(adding([...chunks, chunkAt(31, 10, 'needle')]))
-  await first.close()
-  rewrite(join(path, 'history', 'data.mdb'), (bytes) => bytes.write('noodle', bytes.lastIndexOf('needle')))
-  const second = await openHistory({ path, sync: false }, checkHistory(path, 1))
-  t.regex(await second.failed, /checksum/)
-  await second.close()
-  const third = await open(path)
-  t.regex(third.warning!, /checksum.*has been repaired/)
-  t.deepEqual(third.notIntact([...chunks, chunkAt(31, 10, 'needle')]), [])
-  await third.close()
-})
-
-for (const [place, name] of [
-  ['lower', 'needla'],
-  ['higher', 'needlz'],
-] as const)
-  test(`an index key corrupted to a ${place} value causes a checksum error instead of seeming absent`, async (t) => {
-    const path = newFolder(t)
-    const { store, close } = await openHistory({ path, sync: false })
-    const needle = chunkAt(31, 10, 'needle')
-    await store.write(adding([...chunks, needle, chunkAt(32, 10, 'the last topic')]))
-    const file = join(path, 'history', 'data.mdb')
-    const corrupt = readFileSync(file, 'latin1').replaceAll('needle', name)
-    writeFileSync(file, corrupt, { encoding: 'latin1', flag: 'r+' })
-    t.throws(() => [...store.ofTopic('needle', 0)], { message: /checksum/ })
-    t.throws(() => [...store.ofTopic('needle', 99, true)], { message: /checksum/ })
-    t.throws(() => store.read(needle), { message: /checksum/ })
-    await close()
-  })
-
-test('a corrupt page is not taken for the end of its table', async (t) => {
-  const path = newFolder(t)
-  const { store, close } = await openHistory({ path, sync: false })
-  const many = Array.from({ length: 1_500 }, (_, k) => chunkAt(k + 1, 10, k === 750 ? 'needle' : 'a'))
-  await store.write(adding(many))
-  const file = join(path, 'history', 'data.mdb')
-  const bytes = readFileSync(file)
-  const at = bytes.indexOf(epochKey(0, 751, 751, 'needle'))
-  const page = at - (at % 4_096)
-  writeFileSync(file, bytes.fill(0xa5, page, page + 4_096), { flag: 'r+' })
-  t.throws(() => [...store.ofEpoch(epoch, 0)], { instanceOf: DamagedData })
-  await close()
-})
+}
 
 test("--set-aside also moves the message history's files out of the way", async (t) => {
   const path = await filledFolder(t)
-  t.is(segmentBytes(setAside(path, 0)), 30_000)
+  const before = segmentBytes(path)
+  t.is(segmentBytes(setAside(path, 0)), before)
   t.false(existsSync(join(path, 'history')))
 })
 
@@ -219,18 +172,14 @@ test("--set-aside also moves the message history's files out of the way", async 
  * @returns the number of steps
  */
 async function checkSteps(t: ExecutionContext, path: string): Promise<number> {
-  const { store, close, warning, notIntact } = await open(path)
-  const steps = store.state() as number
-  const expected = Array.from({ length: 10 * steps }, (_, k) => k + 10)
-    .filter((n) => n % 10 >= 8 || n >= 10 * steps)
-    .map((n) => chunkAt(n, 20_000))
-  t.is(warning, undefined)
-  t.deepEqual([...store.ofTopic('a', 0)], expected)
-  t.deepEqual([...store.ofEpoch(epoch, 0)], expected)
-  t.deepEqual(notIntact(expected), [])
-  await until(() => segmentBytes(path) <= 2 * 20_000 * expected.length)
-  await close()
-  return steps
+  const { store, warnings, settle } = await openStore(path)
+  const { step } = store.state as unknown as { step: number }
+  const expected = range(10, 10 * step + 10).filter((index) => index % 10 >= 8 || index >= 10 * step)
+  t.deepEqual([indexesIn(store.read()), store.topics.count], [expected, expected.length])
+  await settle()
+  t.deepEqual([warnings, store.segments.warnings], [[], []])
+  t.true(segmentBytes(path) <= 2 * 20_100 * expected.length)
+  return step
 }
 
 test('kill -9 during writes and compaction loses no completed write, and leaves none half done', async (t) => {
@@ -240,8 +189,7 @@ test('kill -9 during writes and compaction loses no completed write, and leaves 
     const lines: string[] = []
     createInterface(child.stdout).on('line', (line) => lines.push(line))
     const closed = once(child, 'close')
-    // From the second round on, there is a backlog of sparse segments to compact.
-    await until(() => lines.length >= (round === 0 ? 60 : 3))
+    while (lines.length < (round === 0 ? 60 : 3)) await setTimeout(10)
     await setTimeout(3 * round)
     child.kill('SIGKILL')
     t.deepEqual(await closed, [null, 'SIGKILL'])
@@ -253,11 +201,10 @@ test('kill -9 during writes and compaction loses no completed write, and leaves 
 
 test('a history write that does not fit on the disk is rejected and changes nothing', async (t) => {
   const path = newFolder(t)
-  const child = spawn('sh', ['-c', 'ulimit -f 2048; exec "$0" "$@"', process.execPath, writer, path, '1e9'])
+  const child = spawn('sh', ['-c', 'ulimit -f 1024; exec "$0" "$@"', process.execPath, writer, path, '1e9'])
   const lines: string[] = []
   createInterface(child.stdout).on('line', (line) => lines.push(line))
   t.deepEqual(await once(child, 'close'), [0, null])
   t.is(lines.at(-1), 'EFBIG')
-  t.is(segmentBytes(path) % 20_000, 0)
   t.is(await checkSteps(t, path), Number(lines.at(-2)))
 })

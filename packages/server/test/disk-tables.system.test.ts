@@ -19,7 +19,8 @@ import { DiskStore } from '#dist/shell/disk/disk-store.js'
 import { fact } from '#dist/shell/disk/read-state.js'
 import { encodeRecord } from '#dist/shell/disk/record.js'
 import { openTables } from '#dist/shell/disk/tables.js'
-import { epoch, newFolder } from './support/history-fixtures.js'
+import { epoch } from './support/stored-messages.js'
+import { newFolder } from './support/history-fixtures.js'
 
 const me = { name: asServerName('me'), host: 'localhost', port: 1, secret: 'mine' }
 const publisher = asPublisherId('somebody')

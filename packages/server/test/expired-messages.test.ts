@@ -72,6 +72,7 @@ for (const limits of [{ messages: 3 }, { ageMs: 30_000 }])
     s.setPolicy('n/#', { messages: 100 })
     t.deepEqual(s.page('n/a').numbers, kept)
     t.deepEqual(s.losses, {})
+    t.false(s.fileText.includes('SECRET'))
   })
 
 test('messages in a backlog are kept beyond the message count limit of a retention policy', (t) => {
@@ -106,7 +107,7 @@ test('the message loss counters survive a restart', (t) => {
   for (const _ of range(0, 3)) s.publish('jobs/a', 60)
   s.lone.pass(5_000)
   t.true(s.losses['pending backlog-bytes']! > 0)
-  const next = new HistoryCore({}, 'disk', s.store)
+  const next = new HistoryCore({}, 'disk', s.files)
   next.lone.pass(1_000)
   t.deepEqual(next.losses, s.losses)
 })

@@ -1,13 +1,13 @@
 /** Copying between the histories of a chain of servers, whose logs have dropped the same entries. */
 import { asEpoch, asLinkId, asPublisherId, fromWire, LogRun, toWire, type ServerMessage } from '@jwp/protocol'
 import { defaultLimits, type ServerEffect } from '@jwp/server/core'
+import { MemoryFiles } from '@jwp/server/core/internal'
 import test from 'ava'
 import { Voids } from '#dist/core/broker/common/voids.js'
-import { chunkOf, inChunks } from '#dist/core/broker/history/storage/chunks.js'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
 import { createHistory } from '#dist/core/broker/history/create-history.js'
-import { MemoryHistoryStore } from '#dist/core/broker/history/storage/memory-store.js'
 import type { Range } from '#dist/core/broker/history/storage/ranges.js'
+import { indexesIn, range, StoreUnderTest } from './support/stored-messages.js'
 
 const [ours, theirs] = [asEpoch('1.a'), asEpoch('2.b')]
 const base = 100
@@ -29,12 +29,12 @@ function createCluster() {
   /** A link's id is the number of the server at its other end. */
   function add(medium: 'disk' | 'memory') {
     const from: number = servers.length
-    const store = new MemoryHistoryStore()
+    const store = new MemoryFiles()
     const policies = { isSettled: true, purged: 0, all: () => [], purgedUpTo: (): number => policies.purged }
     const past = createHistory({
       quarantine: { isOn: false },
       lossLedger: new LossLedger({ time, outbox: { report: () => undefined } }),
-      historyStore: medium === 'disk' ? store : undefined,
+      historyDisk: medium === 'disk' ? { historyFiles: store } : undefined,
       time,
       policies,
       persistent: { voids: new Voids(), pending: () => [] },
@@ -43,7 +43,7 @@ function createCluster() {
         limits: defaultLimits,
         contacts: [],
         timing: {},
-        disk: medium === 'disk' ? { history: store } : undefined,
+        disk: medium === 'disk' ? {} : undefined,
       },
       log: { base, lineage: [[ours, base]], lastTimestamp: base, at: () => undefined, epochAt: () => ours },
       commit: { applied: base },
@@ -57,7 +57,7 @@ function createCluster() {
       outbox: {
         report: () => undefined,
         push(effect: ServerEffect) {
-          if (effect.type === 'store-history') store.write(effect.write)
+          if (effect.type === 'write-history') store.write(effect.write)
           past.archive.written()
         },
       },
@@ -68,12 +68,12 @@ function createCluster() {
         const slices = Array.from({ length: 10 }, (_, k) => {
           const n = at + k + 1
           const entry = { kind: 'activity', publisher: asPublisherId('p'), n, topic: `t/${n % 2}` } as const
-          return { run: LogRun.of({ ...entry, body: new Uint8Array(10_000), epoch, timestamp: n }), index: n }
+          return {
+            run: LogRun.of({ ...entry, body: Buffer.alloc(10_000, `<${n}>`), epoch, timestamp: n }),
+            index: n,
+          }
         })
-        past.archive.add(
-          rangeOf(at, at + 10, epoch),
-          [...inChunks(slices).values()].flat().map((chunk) => chunkOf(chunk)),
-        )
+        past.archive.add(rangeOf(at, at + 10, epoch), slices, 'log')
       }
       past.archiver.write()
     }
@@ -103,7 +103,7 @@ test('a server copies history from a distant server with a disk rather than a ne
   const { add, join, run, sent } = createCluster()
   const [disk, memory, fresh] = [add('disk'), add('memory'), add('disk')]
   disk.fill(0, base)
-  memory.archive.add(rangeOf(0, base), [])
+  memory.archive.add(rangeOf(0, base), [], 'log')
   memory.archiver.write()
   join(0, 1)
   join(1, 2)
@@ -140,13 +140,13 @@ test('copying a history range includes its records of lost messages, but not its
   t.deepEqual(fresh.archive.state.skipOrigins, [[ours, 7, [rangeOf(0, 5, theirs)]]])
 })
 
-test('a chunk that is damaged at the source is a gap until a server with an intact copy joins', (t) => {
+test('messages that are damaged at the source are a gap until a server with an intact copy joins', (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh, other] = [add('disk'), add('disk'), add('disk')]
   source.fill(0, base)
   other.fill(0, base)
-  const read = source.store.read.bind(source.store)
-  source.store.read = (chunk) => (chunk.batch.to === 50 ? 'damaged' : read(chunk))
+  const bytes = source.store.contentOf('0000000001.segment')
+  for (const n of range(41, 51)) bytes[Buffer.from(bytes).indexOf(`<${n}>`)]! ^= 1
   join(0, 1)
   run()
   t.deepEqual(fresh.losses.missing, [rangeOf(40, 50)])
@@ -211,18 +211,12 @@ test('a range that begins and ends inside batches is copied exactly', (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
-  fresh.archive.add(rangeOf(0, 13), [])
-  fresh.archive.add(rangeOf(57, base), [])
+  fresh.archive.add(rangeOf(0, 13), [], 'log')
+  fresh.archive.add(rangeOf(57, base), [], 'log')
   fresh.archiver.write()
   join(0, 1)
   run()
-  const indexes = [...fresh.store.ofEpoch(ours, 0)]
-    .flatMap((chunk) => fresh.archive.read(chunk))
-    .map(({ index }) => index)
-  t.deepEqual(
-    indexes.sort((a, b) => a - b),
-    Array.from({ length: 44 }, (_, k) => 14 + k),
-  )
+  t.deepEqual(indexesIn(new StoreUnderTest(fresh.store).read()), range(14, 58))
 })
 
 test('history is copied more slowly while there is live traffic', (t) => {

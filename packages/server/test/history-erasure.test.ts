@@ -87,12 +87,11 @@ test('a backup has no purged payload in its log, retained messages or history', 
   publishOverMqtt(1, ['private/new'], 'SECRET', { retain: true })
   s.publish('private/a', 20, 'SECRET')
   // Make the backup read the history as it was before the purge, as if the store had not erased the messages yet.
-  const contents = s.lone.core.historyInMemory()
+  const copy = s.lone.core.inspect().copyHistory()
   t.true(s.storedText.includes('SECRET'))
   s.purge('private/#')
-  s.lone.core.historyInMemory = () => contents
   const path = join(newFolder(t), 'backup')
-  const restored = await s.restoredFrom(path)
+  const restored = await s.restoredFrom(path, copy)
   t.false(readFileSync(path).includes('SECRET'))
   t.deepEqual(restored.page('#'), { numbers, gap: undefined })
   for (const topic of ['private/old', 'private/new'])

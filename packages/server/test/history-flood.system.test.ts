@@ -5,7 +5,7 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches, type SessionRule } from '@jwp/protocol'
-import { MemoryHistoryStore } from '@jwp/server/core'
+import { MemoryFiles } from '@jwp/server/core/internal'
 import { Archive } from '#dist/core/broker/history/storage/archive.js'
 import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
 import { LostTopics, mayReadIn } from '#dist/core/broker/history/loss/lost-topics.js'
@@ -21,13 +21,13 @@ type RulesOf = (username: string) => SessionRule[]
  * With `store`, the history counts as being on disk, and the heap size limits its number of topics. Without `store`,
  * the history is in memory, and its capacity sets that limit.
  */
-function server(store?: MemoryHistoryStore, access: 'open' | 'closed' = 'open', rulesOf: RulesOf = () => []) {
+function server(store?: MemoryFiles, access: 'open' | 'closed' = 'open', rulesOf: RulesOf = () => []) {
   const core = new LoneCore(
     {
       outsideAccounts: true,
       limits: { retentionBytes: 20_000, quotaMemoryBytes: 10_000_000, access },
       timing: { clientSilenceMs: 86_400_000 },
-      ...(store && { disk: { history: store } }),
+      ...(store && { disk: { historyFiles: store } }),
     },
     (effect) => {
       if (effect.type === 'ask-accounts') {
@@ -35,7 +35,7 @@ function server(store?: MemoryHistoryStore, access: 'open' | 'closed' = 'open', 
         const answer = { ok: true, username, rules: rulesOf(username), validMs: 3_600_000 } as const
         return [{ type: 'accounts-answered', job: effect.job, answer }]
       }
-      if (effect.type !== 'store-history') return []
+      if (effect.type !== 'write-history') return []
       store!.write(effect.write)
       return [{ type: 'history-stored' }]
     },
@@ -82,7 +82,7 @@ for (const medium of ['memory', 'disk'])
     [inManyBranches, '#'],
   ] as const)
     test(`${medium}: a flood of topics like ${junk(1)} causes no gap for other subscribers (durable filter on the flood: ${filter ?? 'no'})`, (t) => {
-      const { leave, flood, backlogOf } = server(medium === 'disk' ? new MemoryHistoryStore() : undefined)
+      const { leave, flood, backlogOf } = server(medium === 'disk' ? new MemoryFiles() : undefined)
       leave('good', 'good/#')
       leave('reader', junk(13_000))
       if (filter !== undefined) leave('greedy', filter)
@@ -133,7 +133,7 @@ test("when the topics that have lost messages are filtered by a user's ACLs, no 
 })
 
 test('when too many topics lose messages to be recorded one by one, the history records ranges of topic names instead', (t) => {
-  const store = new MemoryHistoryStore()
+  const store = new MemoryFiles()
   server(store).flood(inOneBranch)
   const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }
   const { topics, forgotten, untracked } = new Archive(store, policies)
@@ -145,7 +145,7 @@ test('when too many topics lose messages to be recorded one by one, the history 
 })
 
 test('the record of which filters lost messages survives a restart and a history copy, and an older release assumes that all filters did', (t) => {
-  const store = new MemoryHistoryStore()
+  const store = new MemoryFiles()
   const { leave, flood } = server(store)
   leave('good', 'good/#')
   leave('greedy', 'junk/#')
@@ -160,7 +160,7 @@ test('the record of which filters lost messages survives a restart and a history
   const range = restarted.coverage.at(-1)!
   const part = exportPart(restarted, range, new Set())!
   const log = { epochAt: () => range.epoch, lastTimestamp: range.toTimestamp }
-  const archive = new Archive(new MemoryHistoryStore(), policies)
+  const archive = new Archive(new MemoryFiles(), policies)
   importPart(partial({ archive, log, policies }), part, [])
   t.deepEqual(lossesIn(archive), [false, false, true, true])
   importPart(partial({ archive, log, policies }), { ...part, tracked: undefined, byName: undefined }, [])

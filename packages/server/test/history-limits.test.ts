@@ -120,7 +120,7 @@ test('a purged message is not written to the archive along with later messages o
   const numbers = s.publish('a', 2, 'public')
   s.publish('busy', 30)
   t.true(s.storedText.includes('public'))
-  t.false(s.storedText.includes('secret'))
+  t.false(s.fileText.includes('secret'))
   t.deepEqual(s.page('a'), { numbers, gap: undefined })
 })
 

@@ -51,7 +51,8 @@ test('a user gets a gap notice if a flood of messages evicts part of its backlog
 })
 
 test('a message loss that an older release stored without a start index is assumed to begin at the start of the log', (t) => {
-  const rows = new TopicRows([['a', [0, 0, 0, 0, 0, 70, 700, 70, 0, 0]]])
+  const rows = new TopicRows()
+  rows.adopt([['a', [0, 0, 0, 0, 0, 70, 700, 70, 0, 0]]])
   t.deepEqual(rows.all.get('a')!.removedIn, [[0, 70]])
 })
 

@@ -5,7 +5,7 @@ import { Prefetcher } from '#dist/shell/disk/history/prefetcher.js'
 function loadsFor(offsets: readonly number[]): number {
   let loads = 0
   const prefetcher = new Prefetcher(() => `no-such-segment-${++loads}`)
-  for (const offset of offsets) prefetcher.noteRead({ segment: 1, offset }, 16_384)
+  for (const offset of offsets) prefetcher.noteRead('segment', offset, 16_384)
   return loads
 }
 

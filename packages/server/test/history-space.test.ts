@@ -74,6 +74,8 @@ test('on a disk that stays nearly full, jobs are evicted last, and the group and
   const { s, jobs, join } = filled()
   s.disk.roomBytes = 64 * mebibyte + 120_000
   s.lone.pass(200_000)
+  t.deepEqual(s.losses, {}, 'an idle server evicts nothing')
+  s.publish('busy', 100)
   const left = join()
   t.true(left.length > 80 && left.length < 150, String(left.length))
   t.deepEqual(left, jobs.slice(-left.length))
@@ -107,10 +109,10 @@ for (const kind of ['history', 'pending'])
     s.setPolicy('jobs', month)
     if (kind === 'pending') s.idleGroup('jobs')
     for (let k = 0; k < 5; k++) s.publish('jobs', 20)
-    const [, , chunk] = s.store.ofTopic('jobs', 0)
-    s.lone.turn({ type: 'history-damaged', chunks: [chunk!] })
+    s.damage(range(40, 60))
+    s.lone.turn({ type: 'history-damaged', chunks: [] })
     s.lone.pass(10_000)
-    t.deepEqual(s.losses, { [`${kind} damage`]: chunk!.count })
+    t.deepEqual(s.losses, { [`${kind} damage`]: 20 })
   })
 
 for (const flood of ['plain', 'pending'])
@@ -126,17 +128,14 @@ for (const flood of ['plain', 'pending'])
     t.deepEqual(join(), jobs)
   })
 
-test('a damaged history chunk causes a gap only for readers of its topic and index range', (t) => {
+test('damaged history causes a gap only for readers of its topic and index range', (t) => {
   const s = new HistoryCore()
   s.setPolicy('#', month)
   const join = s.idleGroup('jobs')
   const [jobs, chat] = [s.publish('jobs', 5), s.publish('chat', 5)]
   s.publish('filler', 50)
   s.lone.pass(5_000)
-  const [[chunk], [neighbour]] = [[...s.store.ofTopic('chat', 0)], [...s.store.ofTopic('jobs', 0)]]
-  t.deepEqual(chunk!.batch, neighbour!.batch)
-  const read = s.store.read.bind(s.store)
-  s.store.read = (each) => (each.topic === 'chat' ? 'damaged' : read(each))
+  s.damage(chat)
   t.deepEqual([chat.length, s.page('chat')], [5, { numbers: [], gap: 'removed' }])
   s.lone.pass(5_000)
   t.deepEqual(s.page('jobs'), { numbers: jobs, gap: undefined })
@@ -162,7 +161,7 @@ test('on a nearly full disk, history is also evicted for writes that leave the s
   for (let k = 0; k < 20; k++) s.publish('chat', 30)
   s.lone.pass(2_000)
   const before = s.storedBytes
-  s.disk.roomBytes = before + 16 * mebibyte - 200_000
+  s.disk.roomBytes = before + 64 * mebibyte - 200_000
   s.lone.pass(2_000)
   t.is(s.storedBytes, before, 'an idle server evicts nothing')
   for (let k = 0; k < 60; k++) s.publish('busy', 10)

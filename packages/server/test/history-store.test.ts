@@ -10,8 +10,14 @@ import {
   type TopicRecord,
 } from '@jwp/server/core'
 import { downtimeBetween } from '#dist/shell/disk/history/downtime.js'
-import { openHistory } from '#dist/shell/disk/history/open-history.js'
-import { conditionOf, contentOf, newFolder } from './support/history-fixtures.js'
+
+const contentOf = ({ length, last }: Chunk): Buffer => Buffer.alloc(length, `${last},`)
+
+function conditionOf(store: HistoryStore, chunk: Chunk): string {
+  const content = store.read(chunk)
+  if (typeof content === 'string') return content
+  return contentOf(chunk).equals(content) ? 'intact' : 'wrong'
+}
 
 const topics = ['', 'a', 'a/b', 'a\0', 'ü'.repeat(256)]
 const epochs = [asEpoch('1.a#1'), asEpoch(`2.${'b'.repeat(3_000)}`)]
@@ -142,12 +148,6 @@ const contract = test.macro(async (t, open: (t: ExecutionContext) => Promise<Sub
 test('the in-memory store satisfies the HistoryStore contract', contract, () =>
   Promise.resolve({ store: new MemoryHistoryStore(), close: () => Promise.resolve() }),
 )
-
-test('the disk store satisfies the HistoryStore contract', contract, async (t) => {
-  const history = await openHistory({ path: newFolder(t), sync: false, segmentBytes: 4_000 })
-  history.store.start({ onDamaged: () => t.fail('nothing is damaged'), warn: (info) => t.fail(info) })
-  return history
-})
 
 test("a server's downtime is the smaller of the estimates from the wall clock and from the system uptime", (t) => {
   const then = [1_000_000, 500] as const

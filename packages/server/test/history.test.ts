@@ -2,6 +2,8 @@
 import test, { type ExecutionContext } from 'ava'
 import { filterMatches, Random } from '@jwp/protocol'
 import { MemoryHistoryStore, type Chunk } from '@jwp/server/core'
+import { ClosedHistory } from '@jwp/server/core/internal'
+import { StoreFiles } from '#dist/core/broker/history/storage/store-files.js'
 import { LoneCore } from './support/lone-core.js'
 import type { CoreOptions } from './support/make-core.js'
 import type { Line } from './support/server-under-test.js'
@@ -73,6 +75,7 @@ function server(limits: CoreOptions['limits'] = {}, store?: MemoryHistoryStore) 
   }
 }
 
+const opened = (store: MemoryHistoryStore) => new ClosedHistory(new StoreFiles(store))
 const times = (count: number, topic: string) => Array.from({ length: count }, () => topic)
 const month = { does: 'set', limits: { ageMs: 30 * dayMs } }
 
@@ -134,7 +137,7 @@ test('when the history is full, the topic subtree that uses the most space is ev
   has(t, s.page('room'), { numbers: range(0, 20), gap: undefined })
   const flood = s.page('flood/#', { limit: 1_000 })
   has(t, flood, { gap: 'removed', more: false })
-  t.true(flood.numbers.length > 100 && flood.numbers.length < 400)
+  t.true(flood.numbers.length > 100 && flood.numbers.length < 700)
 })
 
 test('without a policy, history ends at the retention age', (t) => {
@@ -167,9 +170,8 @@ test("a policy's byte limit holds for its topics together", (t) => {
   s.change('cam/#', { does: 'set', limits: { bytes: 200_000 } })
   for (let k = 0; k < 20; k++) s.publish([...times(20, 'cam/1'), ...times(20, 'cam/2')], 1_000)
   s.core.pass(2_000)
-  const bytes = ['cam/1', 'cam/2']
-    .flatMap((topic) => [...store.ofTopic(topic, 0)])
-    .reduce((sum, { length }) => sum + length, 0)
+  const chunks = [...opened(store).copy().parts].flatMap(({ add }) => add)
+  const bytes = chunks.reduce((sum, [{ length }]) => sum + length, 0)
   t.true(bytes > 100_000 && bytes <= 200_000, String(bytes))
 })
 
@@ -184,11 +186,11 @@ test('a clock that jumps ahead expires nothing early, and ages survive a restart
   s.publish(['busy'])
   t.deepEqual(s.page('room').numbers, [0, 1, 2])
   s.core.pass(6_000)
-  const { ages } = store.state() as { ages: [number, number][] }
+  const { ages } = opened(store).state
   t.true(ages[0]![1] >= 40_000)
   s.core.pass(20_000)
   t.deepEqual(s.page('room').numbers, [])
-  t.deepEqual([...store.ofTopic('room', 0)], [])
+  t.is(opened(store).topics.all.get('room')?.count ?? 0, 0)
 })
 
 test('a purge deletes matching messages from the log and the store, and no later ones', (t) => {
@@ -203,7 +205,28 @@ test('a purge deletes matching messages from the log and the store, and no later
   has(t, s.page('a'), { numbers: [103], gap: undefined })
   t.deepEqual(s.replay('a', { last: 9 }), { numbers: [103], isShort: false })
   t.deepEqual(s.page('b').numbers, [1])
+  const text = Buffer.concat(store.contents().map(([, content]) => content)).toString()
+  t.deepEqual(
+    [0, 1].map((n) => text.includes(`"n":${n},`)),
+    [false, true],
+  )
+})
+
+test("a program's own HistoryStore keeps the messages that an earlier release has put there as chunks", (t) => {
+  const first = server()
+  first.change('#', month)
+  for (const topic of ['a', 'b', 'a']) first.publish(times(30, topic), 1_000)
+  const store = new MemoryHistoryStore()
+  const contents = first.core.core.historyInMemory()!
+  store.write({ ...contents, remove: [] })
+  const { core } = server({}, store)
+  core.pass(1_000)
+  const countsIn = ({ add }: typeof contents) =>
+    ['a', 'b'].map((name) => add.reduce((sum, [{ topic, count }]) => sum + (topic === name ? count : 0), 0))
+  t.true(countsIn(contents).every((count) => count >= 30))
   t.deepEqual([...store.ofTopic('a', 0)], [])
+  t.true([...store.topics()].every(([topic]) => topic.startsWith('$file/')))
+  t.like(opened(store).state.coverage, [{ from: 0 }])
 })
 
 test('a slow subscriber is not sent messages that were purged while they waited in the log', (t) => {
@@ -215,10 +238,17 @@ test('a slow subscriber is not sent messages that were purged while they waited 
   t.deepEqual(numbersOf(slow({ command: 'RECEIVED', count: 2 })), [3])
 })
 
-test('a damaged history chunk that no other server can supply is reported as a gap, and other messages are still read', (t) => {
+test('damaged messages that no other server can supply are reported as a gap, and other messages are still read', (t) => {
   const store = new (class extends MemoryHistoryStore {
     override read(chunk: Chunk) {
-      return chunk.topic === 'room' && chunk.count === 2 ? 'damaged' : super.read(chunk)
+      const content = super.read(chunk)
+      if (typeof content === 'string') return content
+      return Buffer.from(
+        Buffer.from(content)
+          .toString('latin1')
+          .replaceAll(/"n":10[12],/g, '"n":999,'),
+        'latin1',
+      )
     }
   })()
   const s = server({}, store)

@@ -34,7 +34,7 @@ for (const [limits, count, isReleased] of [
       backlog.push(...s.publish('news', 1))
       s.lone.pass(20_000)
       t.is(s.lone.core.inspect().base, isReleased ? purge : base)
-      t.false(s.storedText.includes('SECRET'))
+      t.false(s.fileText.includes('SECRET'))
       t.deepEqual(s.losses, {})
       s.lone.connect({ ...user, subscribe: isDurable ? [] : ['news'] })
       s.lone.pass(2_000)

@@ -51,7 +51,7 @@ test("a batch moved to the archive covers at most 1,024 topics, and stores each 
     const numbers = s.publish((k) => `dev/${k % topics}`, 2_600, '')
     const expected = numbers.filter((n) => n % topics === 7)
     t.deepEqual(s.page('dev/7').numbers, expected)
-    return s.store.contents().map(([chunk]) => chunk)
+    return s.storedChunks.map(([chunk]) => chunk)
   }
   t.is(chunksOf(500).length, 500)
   const perBatch = new Map<number, number>()

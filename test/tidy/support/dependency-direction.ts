@@ -45,6 +45,7 @@ const exported: Readonly<Record<string, string>> = {
   '@jwp/server': 'server/shell',
   '@jwp/server/internal': 'server/shell',
   '@jwp/server/core': 'server/core',
+  '@jwp/server/core/internal': 'server/core',
   '@jwp/server/options': 'server/core',
   '@jwp/clock-server': 'clock-server/shell',
   '@jwp/clock-server/core': 'clock-server/core',

@@ -108,7 +108,7 @@ export type ServerInput =
   | { readonly type: 'history-stored' }
   /** The history's store was lost, and is now empty. This also ends a write in progress. */
   | { readonly type: 'history-replaced' }
-  /** The history store cannot read these chunks. */
+  /** The history's store cannot read these chunks, so the core checks all that it has stored. */
   | { readonly type: 'history-damaged'; readonly chunks: readonly Chunk[] }
   /** A write has failed, and so will all later ones. `info` says why. */
   | { readonly type: 'store-failed'; readonly info: string }

@@ -41,7 +41,7 @@ export function createLayers(given: ServerOptions, platform: Platform) {
   const host = {} as ReplicationHost
   const replication = createReplication(shared, host, options.disk)
   const status = (): ServerStatus => statusOf(parts)
-  const broker = createBroker({ ...shared, ...replication.services }, options.disk?.history, status)
+  const broker = createBroker({ ...shared, ...replication.services }, options.disk, status)
   Object.assign(host, broker.host)
 
   const parts = { ...broker.parts, ...shared, ...replication.services, ...replication.internals }

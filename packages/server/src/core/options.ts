@@ -1,6 +1,7 @@
 /** The startup options of a server's core. */
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection } from '@jwp/protocol/options'
+import type { HistoryFiles } from './broker/history/segments/files.js'
 import type { HistoryStore } from './broker/history/storage/store.js'
 import type { LogCacheLimits, LogStore } from './replication/storage/log-store.js'
 import type { StoredState } from './replication/storage/store-change.js'
@@ -22,6 +23,8 @@ export interface ServerOptions extends CoreOptions {
         readonly logCache?: LogCacheLimits
         /** The history's store, changed only through `store-history` effects. Absent: the history stays in memory. */
         readonly history?: HistoryStore
+        /** Internal, and takes precedence over `history`: the history's files, changed through `write-history`. */
+        readonly historyFiles?: HistoryFiles
       }
     | undefined
 }

@@ -26,7 +26,9 @@ import { finish } from './broker/monitoring/job.js'
 import type { LoadReport } from './broker/monitoring/load-report.js'
 import type { Queries } from './broker/monitoring/queries.js'
 import type { Command } from './broker/common/commands.js'
+import { contentsOf } from './broker/history/storage/chunk-export.js'
 import { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
+import { StoreFiles } from './broker/history/storage/store-files.js'
 import type { HistoryContents } from './broker/history/storage/store.js'
 import { valid } from './broker/common/invalid-command.js'
 import { sessionReports, type SessionSelection } from './broker/mqtt-sessions/session-reports.js'
@@ -186,10 +188,12 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** For a backup: the history of a server without a disk, as of now. Undefined if it has no messages. */
   historyInMemory(): HistoryContents | undefined {
-    const { store, state } = this.#components.archive
-    if (!(store instanceof MemoryHistoryStore)) return undefined
-    const add = store.contents()
-    return add.length === 0 ? undefined : { add, topics: [...store.topics()], state }
+    const { archive, lossLedger } = this.#components
+    const { files } = archive
+    const isInMemory =
+      files instanceof StoreFiles ? files.store instanceof MemoryHistoryStore : files.isVolatile
+    const copy = isInMemory === true ? archive.copy(lossLedger.status) : undefined
+    return copy && contentsOf(copy)
   }
 
   inspect(): Inspection {
@@ -299,9 +303,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'history-stored':
         return components.archive.written()
       case 'history-replaced':
-        return components.archive.emptied()
+        return components.archive.reopen()
       case 'history-damaged':
-        return input.chunks.forEach((chunk) => components.archive.damaged(chunk))
+        return components.archive.store.scrubSoon()
       case 'store-failed':
         return components.persistence.failed(input.info)
       case 'delete-group':

@@ -21,6 +21,7 @@ import type { RetentionPolicy } from './broker/retention/policies.js'
 import { limitedIn } from './broker/quotas/quotas.js'
 import type { Timed } from './turn.js'
 import type { Parts } from './parts.js'
+import type { HistoryCopy } from './broker/history/storage/chunk-export.js'
 import { Redaction } from './broker/operators/redaction.js'
 
 /** A read-only view of the state for checkers. */
@@ -68,6 +69,8 @@ export interface Inspection {
   readonly entryAt: (index: LogIndex) => LogEntry | undefined
   /** @internal Removes purged payloads from what operators read. */
   readonly redaction: () => Redaction
+  /** @internal The history as of now, for a backup. Undefined if it has no messages. */
+  readonly copyHistory: () => HistoryCopy | undefined
   /** Where users are connected, as of the applied index. */
   readonly presence: () => PresenceTable
   /** The number that identifies this client's connection in the log. */
@@ -119,6 +122,7 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
     knowsUser: (username) => directory.find(username) !== undefined,
     entryAt: (index) => log.at(index),
     redaction: () => new Redaction(needs),
+    copyHistory: () => needs.archive.copy(needs.lossLedger.status),
     presence: () => presence.tableAt(commit.applied),
     numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),

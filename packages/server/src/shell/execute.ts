@@ -82,8 +82,10 @@ export function execute(effect: ServerEffect, handlers: EffectHandlers): void {
       return handlers.rememberContacts(effect.contacts)
     case 'store':
       return handlers.disk!.log.store(effect.change)
+    case 'write-history':
+      return handlers.disk!.writeHistory(effect.write)
     case 'store-history':
-      return handlers.disk!.storeHistory(effect.write)
+      throw new Error('this shell gives the core no HistoryStore')
     case 'report':
       return handlers.report(effect)
     case 'stop':

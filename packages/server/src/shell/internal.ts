@@ -3,6 +3,7 @@ import { openClientCa } from './accounts/client-ca.js'
 import { checkAccounts } from './accounts/open-accounts.js'
 import { checkOptions } from './check-options.js'
 import { dialIdentityOf } from './dial-identity.js'
+import type { Downgraded } from './disk/history/format-1/downgrade.js'
 import { rangesFrom } from './listen.js'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
@@ -21,4 +22,12 @@ export function checkStart(options: ServerProcessOptions): void {
   dialIdentityOf(options)
   openClientCa(options)
   checkAccounts(options)
+}
+
+/** Converts a stopped server's data folder for releases up to feature level 6. @throws CannotStart */
+export async function downgradeFolder(
+  path: string,
+  onProgress: (bytes: number) => void,
+): Promise<Downgraded> {
+  return (await import('./disk/history/format-1/downgrade.js')).downgradeFolder(path, onProgress)
 }

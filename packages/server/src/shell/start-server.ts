@@ -169,7 +169,6 @@ class ServerShell implements RunningServer {
     this.#http = new HttpServer(options, {
       handle,
       core: () => this.#driver.core,
-      copyHistory: () => this.#disk?.copyHistory(),
       port: () => this.#port,
       self: () => this.#self,
       contacts: () => this.#knownServers,

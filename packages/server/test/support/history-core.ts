@@ -3,19 +3,17 @@ import { writeFile } from 'node:fs/promises'
 import { asClientId, asSessionToken, type Verdict } from '@jwp/protocol'
 import {
   applyChange,
-  MemoryHistoryStore,
   nothingStored,
   restoredState,
-  type HistoryStore,
   type mqtt,
   type ServerEvent,
   type ServerInput,
   type StoreChange,
   type StoredState,
 } from '@jwp/server/core'
+import { ChunkImport, ClosedHistory, inBatches, MemoryFiles } from '@jwp/server/core/internal'
 import { aboutBackupOf, backupBytes, openBackup } from '#dist/shell/backup/backup-file.js'
-import { redactedHistory } from '#dist/shell/backup/history-section.js'
-import { partsInMemory } from '#dist/shell/disk/history/history-copy.js'
+import { redactedHistory, type BackupPart } from '#dist/shell/backup/history-section.js'
 import { LoneCore } from './lone-core.js'
 import { platform, type CoreOptions } from './make-core.js'
 import type { Line } from './server-under-test.js'
@@ -54,19 +52,21 @@ export class HistoryCore {
   constructor(
     private readonly limits: CoreOptions['limits'] = {},
     medium: 'disk' | 'memory' = 'disk',
-    readonly store = new MemoryHistoryStore(),
+    readonly files = new MemoryFiles(),
     private readonly restored?: StoredState,
     private readonly starts = 1,
   ) {
-    const history: HistoryStore = Object.defineProperties(this.store, {
-      spareBytes: { get: () => Math.max(0, this.disk.roomBytes - this.storedBytes), configurable: true },
+    const segmentBytes = (): number =>
+      [...files.list()].reduce((sum, [name, length]) => sum + (name.endsWith('.segment') ? length : 0), 0)
+    const historyFiles = Object.defineProperties(files, {
+      freeBytes: { get: () => Math.max(0, this.disk.roomBytes - segmentBytes()), configurable: true },
       diskBytes: { get: () => this.disk.diskBytes, configurable: true },
     })
     this.lone = new LoneCore(
       {
         limits: { retentionBytes: 20_000, ...limits },
         timing: { clientSilenceMs: 8_640_000_000 },
-        ...(medium === 'disk' && { disk: { history, ...(restored && { restored }) } }),
+        ...(medium === 'disk' && { disk: { historyFiles, ...(restored && { restored }) } }),
         incarnation: String(starts),
       },
       (effect) => {
@@ -78,15 +78,15 @@ export class HistoryCore {
         if (effect.type === 'hash-secret')
           return [{ type: 'secret-hashed', job: effect.job, salt: 'a'.repeat(32), verifier: 'b'.repeat(64) }]
         if (effect.type === 'check-secret') return [{ type: 'secret-checked', job: effect.job, ok: true }]
-        if (effect.type !== 'store-history') return []
+        if (effect.type !== 'write-history') return []
         if (this.slowWrites !== undefined) {
           this.slowWrites.push(
-            () => this.store.write(effect.write),
+            () => files.write(effect.write),
             () => this.lone.turn({ type: 'history-stored' }),
           )
           return []
         }
-        this.store.write(effect.write)
+        files.write(effect.write)
         return [{ type: 'history-stored' }]
       },
     )
@@ -95,12 +95,32 @@ export class HistoryCore {
     this.#send = this.lone.connect()
   }
 
+  /** The size of the messages on the disk that have not been removed. */
   get storedBytes(): number {
-    return this.store.contents().reduce((sum, [{ length }]) => sum + length + 256, 0)
+    return new ClosedHistory(this.files).topics.bytes
+  }
+
+  /** Those messages, as chunks. */
+  get storedChunks() {
+    return [...new ClosedHistory(this.files).copy().parts].flatMap(({ add }) => add)
   }
 
   get storedText(): string {
-    return Buffer.concat(this.store.contents().map(([, content]) => content)).toString()
+    return Buffer.concat(this.storedChunks.map(([, content]) => content)).toString()
+  }
+
+  /** All bytes on the disk, including removed messages that have not been overwritten. */
+  get fileText(): string {
+    return Buffer.concat([...this.files.list().keys()].map((name) => this.files.contentOf(name))).toString()
+  }
+
+  /** Flips a bit in each of these messages on the disk. */
+  damage(numbers: readonly number[]): void {
+    for (const name of this.files.list().keys()) {
+      const bytes = this.files.contentOf(name)
+      for (const at of numbers.map((n) => Buffer.from(bytes).indexOf(`"n":${n},`)))
+        if (at >= 0) bytes[at]! ^= 1
+    }
   }
 
   /** What the store has dropped, by kind and cause. */
@@ -130,21 +150,30 @@ export class HistoryCore {
   restarted(): HistoryCore {
     this.lone.pass(100)
     const state = this.#changes.reduce(applyChange, this.restored ?? nothingStored)
-    return new HistoryCore(this.limits, 'disk', this.store, state, this.starts + 1)
+    return new HistoryCore(this.limits, 'disk', this.files, state, this.starts + 1)
   }
 
   /** Writes a backup to this file as the server's route does, and starts a new server from it. */
-  async restoredFrom(path: string): Promise<HistoryCore> {
+  async restoredFrom(path: string, copy = this.lone.core.inspect().copyHistory()): Promise<HistoryCore> {
     const { core } = this.lone
-    const contents = core.historyInMemory()
-    const parts = redactedHistory(contents && partsInMemory(contents), core.inspect().redaction())
+    const parts = redactedHistory(copy?.parts, core.inspect().redaction())
     await writeFile(path, backupBytes(aboutBackupOf(core.status(), core.figures(), 0), core.backup(), parts))
     const { about, messages, history } = await openBackup(path)
-    const store = new MemoryHistoryStore()
-    for await (const { add, ...part } of history?.() ?? [])
-      store.write({ ...part, remove: [], add: add.map(([chunk, content]) => [chunk, content]) })
+    const [files, read] = [new MemoryFiles(), []] as [MemoryFiles, BackupPart[]]
+    for await (const part of history?.() ?? []) read.push(part)
+    const chunks = new ChunkImport(files)
+    for (const batch of inBatches(
+      read.flatMap(({ add }) => add.map(([chunk, content]) => [chunk, content] as const)),
+    ))
+      chunks.add(batch)
+    files.write(
+      chunks.finish(
+        read.flatMap(({ topics }) => topics),
+        read.at(-1)?.state,
+      ),
+    )
     const state = await restoredState(messages(), { platform, made: about.made, unique: 'restored' })
-    return new HistoryCore(this.limits, 'disk', store, state, this.starts + 1)
+    return new HistoryCore(this.limits, 'disk', files, state, this.starts + 1)
   }
 
   /** Connects a device, and registers its user if need be. */

@@ -1,38 +1,10 @@
-/** Chunks and folders for the tests of the history stores. */
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+/** Folders for the tests of the history on disk. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import type { ExecutionContext } from 'ava'
-import { asEpoch } from '@jwp/protocol'
-import type { Chunk, HistoryStore, HistoryWrite } from '@jwp/server/core'
-
-export const epoch = asEpoch('1.root#a')
-export const noChange: HistoryWrite = { remove: [], add: [], topics: [], state: undefined }
-
-export const chunkAt = (n: number, length = 1_000, topic = 'a'): Chunk => ({
-  topic,
-  batch: { epoch, from: n - 1, to: n, firstTimestamp: n, lastTimestamp: n },
-  first: n,
-  last: n,
-  firstTimestamp: n,
-  lastTimestamp: n,
-  count: 1,
-  length,
-})
-
-export const contentOf = ({ length, last }: Chunk): Buffer => Buffer.alloc(length, `${last},`)
-
-export const adding = (chunks: readonly Chunk[]): HistoryWrite => ({
-  ...noChange,
-  add: chunks.map((chunk) => [chunk, contentOf(chunk)]),
-})
-
-export function conditionOf(store: HistoryStore, chunk: Chunk): string {
-  const content = store.read(chunk)
-  if (typeof content === 'string') return content
-  return contentOf(chunk).equals(content) ? 'intact' : 'wrong'
-}
+import { openHistory } from '#dist/shell/disk/history/open-history.js'
+import { StoreUnderTest } from './stored-messages.js'
 
 export function newFolder(t: ExecutionContext): string {
   const path = mkdtempSync(join(tmpdir(), 'jwp-history-'))
@@ -42,16 +14,24 @@ export function newFolder(t: ExecutionContext): string {
   return path
 }
 
-export const segmentFiles = (path: string): string[] =>
-  readdirSync(join(path, 'history'))
+export async function openStore(path: string, segmentBytes = 10_000, sync = false) {
+  const progress: string[] = []
+  const { files, warnings } = await openHistory({ path, sync, onProgress: (line) => progress.push(line) })
+  const store = new StoreUnderTest(Object.assign(files, { segmentBytes }))
+  const settle = (fields?: object) => store.settle((write) => files.write(write), fields)
+  return { store, files, warnings, progress, settle }
+}
+
+export const segmentFiles = (path: string, folder = 'history'): string[] =>
+  readdirSync(join(path, folder))
     .filter((name) => name.endsWith('.segment'))
     .sort()
-    .map((name) => join(path, 'history', name))
+    .map((name) => join(path, folder, name))
 
 export const segmentBytes = (path: string): number =>
-  segmentFiles(path).reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0)
+  segmentFiles(path).reduce((sum, file) => sum + statSync(file).size, 0)
 
-/** Polls until the condition holds. Only the test's timeout limits the wait. */
-export async function until(isMet: () => boolean): Promise<void> {
-  while (!isMet()) await setTimeout(10)
-}
+export const segmentText = (path: string): string =>
+  segmentFiles(path)
+    .map((file) => readFileSync(file, 'latin1'))
+    .join()

@@ -1,26 +1,22 @@
 /**
  * A process that writes history until it is killed or a write fails, and prints each completed step. Step n adds ten
- * chunks and removes eight of the previous ten, which keeps compaction busy.
+ * messages and removes eight of the previous ten, which keeps compaction busy.
  */
 import { writeSync } from 'node:fs'
-import { setTimeout } from 'node:timers/promises'
-import { openHistory } from '#dist/shell/disk/history/open-history.js'
-import { adding, chunkAt, noChange } from './history-fixtures.js'
+import { openStore } from './history-fixtures.js'
+import { messageAt, range } from './stored-messages.js'
 
 const [path, segmentBytes] = process.argv.slice(2)
-const { store, close } = await openHistory({ path: path!, sync: true, segmentBytes: Number(segmentBytes) })
-store.start({ onDamaged: () => process.exit(2), warn: () => undefined })
-const chunksOf = (step: number, length: number) =>
-  Array.from({ length }, (_, k) => chunkAt(10 * step + k, 20_000))
-let step = (store.state() as number | undefined) ?? 0
+const { store, files } = await openStore(path!, Number(segmentBytes), true)
+let step = (store.state as { step?: number }).step ?? 0
 try {
   for (const last = step + 2_000; step < last; step++) {
-    await store.write({ ...adding(chunksOf(step + 1, 10)), remove: chunksOf(step, 8), state: step + 1 })
+    store.remove((index) => index >= 10 * step && index % 10 < 8)
+    store.add(range(10 * step + 10, 10 * step + 20).map((index) => messageAt(index, 'a', 20_000)))
+    await files.write(store.begin({ step: step + 1 }))
+    store.store.written()
     writeSync(1, `${step + 1}\n`)
-    await setTimeout(5)
   }
 } catch (error) {
   writeSync(1, `${(error as NodeJS.ErrnoException).code}\n`)
-  await store.write({ ...noChange, topics: [['still writable', [1]]], state: step })
 }
-await close()

@@ -21,8 +21,8 @@ export interface CoreOptions {
    * cluster; without it, they are polled only when `remote` is gone.
    */
   readonly contacts: readonly Address[]
-  /** Storage on disk, or undefined to persist nothing. Without `history`, the message history stays in memory. */
-  readonly disk?: { readonly history?: object } | undefined
+  /** Storage on disk, or undefined to persist nothing. */
+  readonly disk?: object | undefined
   /** The clock addresses to use as root. A child learns them from its root. */
   readonly clock: ClockAddresses
   /** Seeds jitter, so that a simulated run can be replayed. */

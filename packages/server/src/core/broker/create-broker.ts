@@ -1,7 +1,7 @@
 /** Builds the broker on top of replication, and lists the components that react to disconnects and to time. */
 import type { ServerStatus } from '@jwp/protocol'
 import type { SessionListener } from './common/session-listener.js'
-import type { HistoryStore } from './history/storage/store.js'
+import type { HistoryDisk } from './history/create-history.js'
 import { Housekeeping } from './housekeeping.js'
 import { watchQuotas } from './quotas/quotas.js'
 import { createServices, type BrokerComponents } from './create-services.js'
@@ -10,10 +10,10 @@ import { replicationHostOf } from './replication-host.js'
 
 export type Broker = ReturnType<typeof createBroker>
 
-/** @param historyStore undefined to keep the history in memory */
+/** @param historyDisk undefined to keep the history in memory */
 export function createBroker(
   needs: BrokerNeeds,
-  historyStore: HistoryStore | undefined,
+  historyDisk: HistoryDisk | undefined,
   status: () => ServerStatus,
 ) {
   const later: LaterComponents = {
@@ -28,7 +28,7 @@ export function createBroker(
     tracker: () => broker.tracker,
     sessionListeners: () => sessionListeners,
   }
-  const broker = createServices(createState(needs, historyStore, later))
+  const broker = createServices(createState(needs, historyDisk, later))
   const sessionListeners = sessionListenersOf(broker)
   return {
     host: replicationHostOf(broker, status),

@@ -24,9 +24,8 @@ import { DurableSubscriptions } from './durable/durable-subscriptions.js'
 import { ForgottenDevices } from './durable/forgotten-devices.js'
 import type { BrokerEffect } from './effects.js'
 import { Groups } from './groups/groups.js'
-import { createHistory } from './history/create-history.js'
+import { createHistory, type HistoryDisk } from './history/create-history.js'
 import { Reader, type ReadRequest } from './history/reading/reader.js'
-import type { HistoryStore } from './history/storage/store.js'
 import type { Registration } from './logins/registration.js'
 import { EarlierWills } from './mqtt-sessions/earlier-wills.js'
 import { Isolation } from './mqtt-sessions/isolation.js'
@@ -86,12 +85,12 @@ type SessionState = StoredState & ReturnType<typeof createSessions>
 
 export function createState(
   needs: BrokerNeeds,
-  historyStore: HistoryStore | undefined,
+  historyDisk: HistoryDisk | undefined,
   later: LaterComponents,
 ) {
   const common = { ...needs, codec: new MessageCodec(needs.platform), lossLedger: new LossLedger(needs) }
   const tables = createTables(common, later)
-  const history = createHistory({ ...common, ...tables, historyStore })
+  const history = createHistory({ ...common, ...tables, historyDisk })
   const storedState = { ...common, ...tables, ...history }
   const sessionState = { ...storedState, ...createSessions(storedState, later) }
   return { ...sessionState, ...createSubscriberState(sessionState) }

@@ -21,8 +21,7 @@ import {
 } from '@jwp/protocol'
 import type { BackupMessage, ServerFigures } from '@jwp/server/core'
 import { FrameSplitter, packFrame, unpackFrame } from '@jwp/transport'
-import type { HistoryPart } from '../disk/history/history-copy.js'
-import { packPart, partsIn } from './history-section.js'
+import { packPart, partsIn, type BackupPart } from './history-section.js'
 
 const title = 'JWP backup '
 const longestLineBytes = 4_096
@@ -68,7 +67,7 @@ export class NoBackup extends Error {}
 export async function* backupBytes(
   about: AboutBackup,
   messages: Iterable<BackupMessage>,
-  history?: Iterable<HistoryPart>,
+  history?: Iterable<BackupPart>,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
   const protocol = history === undefined ? about.protocol : Math.max(about.protocol, historyFormat)
@@ -91,7 +90,7 @@ export async function* backupBytes(
   yield hash.digest()
 }
 
-function* historyBytes(history: Iterable<HistoryPart>): Generator<Buffer> {
+function* historyBytes(history: Iterable<BackupPart>): Generator<Buffer> {
   let length = 0
   for (const part of history) {
     const bytes = packPart(part)
@@ -107,7 +106,7 @@ export interface BackupFile {
   readonly about: AboutBackup
   /** @throws NoBackup */
   readonly messages: () => AsyncIterable<ServerMessage>
-  readonly history?: () => AsyncIterable<HistoryPart>
+  readonly history?: () => AsyncIterable<BackupPart>
 }
 
 /** @throws NoBackup if the file is not a backup, is truncated, or has an unsupported format */

@@ -1,13 +1,26 @@
-/** The history in a backup: length-prefixed MessagePack parts, each of which is restored by one write. */
+/** The history in a backup: length-prefixed MessagePack parts with its chunks, then its topics, and last its state. */
 import { mkdirSync, renameSync, rmdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pack, unpack } from 'msgpackr'
-import type { Inspection } from '@jwp/server/core'
+import type { Chunk, Inspection, TopicRecord } from '@jwp/server/core'
+import {
+  ChunkImport,
+  inBatches,
+  isSameBatch,
+  type HistoryPart,
+  type ImportedChunk,
+} from '@jwp/server/core/internal'
 import { crc32 } from '../disk/checksum.js'
-import type { HistoryPart } from '../disk/history/history-copy.js'
-import { openHistory } from '../disk/history/open-history.js'
+import { openFolder } from '../disk/history/folders.js'
 import { historyFolder } from '../disk/set-aside.js'
+
+/** Older releases also include the chunks that were damaged, with the checksums that they should have. */
+export type BackupPart = Omit<HistoryPart, 'add'> & {
+  readonly add: readonly (readonly [Chunk, content: Uint8Array, checksum: number])[]
+}
+
+const writeBytes = 4_194_304
 
 export interface HistoryCounts {
   readonly messages: number
@@ -24,34 +37,31 @@ type Redaction = ReturnType<Inspection['redaction']>
 export function redactedHistory(
   parts: Iterable<HistoryPart> | undefined,
   redaction: Redaction,
-): Iterable<HistoryPart> | undefined {
+): Iterable<BackupPart> | undefined {
   if (parts !== undefined) return redactedParts(parts, redaction)
   return redaction.needsState ? [{ add: [], topics: [], state: redaction.ofState() }] : undefined
 }
 
-function* redactedParts(parts: Iterable<HistoryPart>, redaction: Redaction): Generator<HistoryPart> {
-  for (const { add, topics, state } of parts)
+function* redactedParts(parts: Iterable<HistoryPart>, redaction: Redaction): Generator<BackupPart> {
+  for (const { add, state, ...rest } of parts)
     yield {
-      add: add.map(([chunk, content, checksum]) => {
-        if (!redaction.mayAffect(chunk)) return [chunk, content, checksum]
-        // A damaged chunk cannot be decoded, and stays damaged.
-        if (crc32(content) !== checksum) return [chunk, Buffer.alloc(chunk.length), checksum]
-        const redacted = redaction.ofChunk(content)
-        return [chunk, redacted, crc32(redacted)]
+      add: add.map(([chunk, stored]) => {
+        const content = redaction.mayAffect(chunk) ? redaction.ofChunk(stored) : stored
+        return [chunk, content, crc32(content)]
       }),
-      topics,
+      ...rest,
       state: state === undefined ? undefined : redaction.ofState(state),
     }
 }
 
-export function packPart(part: HistoryPart): Buffer {
+export function packPart(part: BackupPart): Buffer {
   const bytes = Buffer.concat([Buffer.alloc(4), pack(part)])
   bytes.writeUInt32LE(bytes.length - 4)
   return bytes
 }
 
 /** @param end exclusive */
-export async function* partsIn(path: string, start: number, end: number): AsyncGenerator<HistoryPart> {
+export async function* partsIn(path: string, start: number, end: number): AsyncGenerator<BackupPart> {
   const file = await open(path)
   let at = start
   const take = async (length: number): Promise<Buffer> => {
@@ -61,41 +71,89 @@ export async function* partsIn(path: string, start: number, end: number): AsyncG
     return buffer
   }
   try {
-    while (at < end) yield unpack(await take((await take(4)).readUInt32LE())) as HistoryPart
+    while (at < end) yield unpack(await take((await take(4)).readUInt32LE())) as BackupPart
   } finally {
     await file.close()
   }
 }
 
-export async function countHistory(parts: AsyncIterable<HistoryPart>): Promise<HistoryCounts> {
+export async function countHistory(parts: AsyncIterable<BackupPart>): Promise<HistoryCounts> {
   const counts = { messages: 0, damaged: 0 }
-  for await (const { add } of parts)
+  for await (const { add, damaged = 0 } of parts) {
+    counts.messages += damaged
+    counts.damaged += damaged
     for (const [{ count }, content, checksum] of add) {
       counts.messages += count
       if (crc32(content) !== checksum) counts.damaged += count
     }
+  }
   return counts
 }
 
 /** Works in a subfolder, so that a server refuses to start on what an interrupted restore leaves. */
 export async function restoreHistory(
-  parts: AsyncIterable<HistoryPart>,
+  read: () => AsyncIterable<BackupPart>,
   folder: string,
   onProgress: (bytes: number) => void,
 ): Promise<void> {
   const path = join(folder, 'unfinished-restore')
   mkdirSync(path, { mode: 0o700 })
-  const { store, close } = await openHistory({ path, sync: true })
-  let bytes = 0
+  const files = await openFolder({ path, sync: true }, historyFolder)
   try {
-    for await (const part of parts) {
-      await store.write({ ...part, remove: [] })
-      for (const [{ length }] of part.add) bytes += length
-      onProgress(bytes)
+    const chunks = new ChunkImport(files)
+    const rest: { topics: (readonly [string, TopicRecord])[]; state: unknown } = {
+      topics: [],
+      state: undefined,
     }
+    let [bytes, writtenBytes] = [0, 0]
+    for await (const batch of batchesIn(read(), await isGrouped(read()), rest)) {
+      chunks.add(batch)
+      for (const [{ length }] of batch) bytes += length
+      onProgress(bytes)
+      if (bytes < writtenBytes + writeBytes) continue
+      writtenBytes = bytes
+      await files.write(chunks.takeWrite())
+      chunks.written()
+    }
+    await files.write(chunks.finish(rest.topics, rest.state))
   } finally {
-    await close()
+    files.close()
   }
   renameSync(join(path, historyFolder), join(folder, historyFolder))
   rmdirSync(path)
+}
+
+/** Whether the chunks of each batch follow one another. Older releases without a disk wrote them in any order. */
+async function isGrouped(parts: AsyncIterable<BackupPart>): Promise<boolean> {
+  const ends = new Map<string, number>()
+  let before: Chunk | undefined
+  for await (const { add } of parts)
+    for (const [chunk] of add) {
+      const { epoch, to } = chunk.batch
+      if (before !== undefined && !isSameBatch(before, chunk) && to <= (ends.get(epoch) ?? 0)) return false
+      ends.set(epoch, to)
+      before = chunk
+    }
+  return true
+}
+
+/** @param rest is given the topics and the state */
+async function* batchesIn(
+  parts: AsyncIterable<BackupPart>,
+  areGrouped: boolean,
+  rest: { readonly topics: (readonly [string, TopicRecord])[]; state: unknown },
+): AsyncGenerator<ImportedChunk[]> {
+  let waiting: ImportedChunk[] = []
+  for await (const { add, topics, state } of parts) {
+    rest.topics.push(...topics)
+    rest.state = state ?? rest.state
+    for (const [chunk, content, checksum] of add) {
+      if (areGrouped && waiting.length > 0 && !isSameBatch(waiting[0]![0], chunk)) {
+        yield waiting
+        waiting = []
+      }
+      waiting.push([chunk, crc32(content) === checksum ? content : undefined])
+    }
+  }
+  yield* inBatches(waiting)
 }

@@ -63,7 +63,7 @@ export async function restoreBackup(
   )
   const data = new DataFolder(folder)
   try {
-    if (history !== undefined) await restoreHistory(history(), folder, onProgress)
+    if (history !== undefined) await restoreHistory(history, folder, onProgress)
     await fill(folder, state)
     data.hasBegun()
   } catch (error) {

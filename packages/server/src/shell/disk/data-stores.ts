@@ -1,67 +1,76 @@
 /** The two stores of a data folder, opened and closed together: the log with its tables, and the history. */
-import type { HistoryWrite, ServerInput, ServerOptions } from '@jwp/server/core'
+import type { ServerInput, ServerOptions } from '@jwp/server/core'
+import type { FileWrite } from '@jwp/server/core/internal'
 import { CannotStart } from '../server-process-options.js'
 import { DiskStore, type DiskStoreOptions } from './disk-store.js'
 import { describeTrouble } from './disk-trouble.js'
-import type { HistoryCopy } from './history/history-copy.js'
-import type { IndexCheck } from './history/index-check.js'
-import { checkHistory, openHistory, reclaimHistory } from './history/open-history.js'
-import { ReplaceableHistory } from './history/replaceable-history.js'
-import { checkFile } from './lmdb-file.js'
+import { openHistory, reclaimHistory, type OpenHistory } from './history/open-history.js'
+
+const measureEveryMs = 1_000
 
 export class DataStores {
+  #handle: ((input: ServerInput) => void) | undefined
+  #measuring: NodeJS.Timeout | undefined
+  #writing: Promise<void> | undefined
+
   private constructor(
     readonly log: DiskStore,
-    private readonly history: ReplaceableHistory,
+    private readonly history: OpenHistory,
   ) {}
 
   /** @throws CannotStart */
   static async open(options: DiskStoreOptions): Promise<DataStores> {
-    const { path, sync } = options
     // Ignore errors here: opening the stores below reports them.
-    await reclaimHistory({ path, sync }).catch(() => undefined)
-    let check: IndexCheck | undefined
-    let log: DiskStore | undefined
+    await reclaimHistory(options).catch(() => undefined)
+    const log = await DiskStore.open(options)
     try {
-      // The integrity checks of the log and of the history run concurrently, as soon as the folder is locked.
-      log = await DiskStore.open(options, () => {
-        check = checkHistory(path)
-        return checkFile(path)
-      })
-      const history = await openHistory({ path, sync }, check)
-      return new DataStores(log, new ReplaceableHistory({ path, sync }, history))
+      return new DataStores(log, await openHistory(options))
     } catch (error) {
-      await check?.stop()
-      await log?.abandon()
+      await log.abandon()
       if (error instanceof CannotStart) throw error
-      throw new CannotStart('data', `cannot use the history in ${path}: ${describeTrouble(error)}`)
+      throw new CannotStart('data', `cannot use the history in ${options.path}: ${describeTrouble(error)}`)
     }
   }
 
   takeForCore(): ServerOptions['disk'] {
-    return { ...this.log.takeForCore(), history: this.history }
+    return { ...this.log.takeForCore(), historyFiles: this.history.files }
   }
 
-  /** Starts the history's background work. */
   start(handle: (input: ServerInput) => void, warn: (info: string) => void): void {
-    this.history.start({ handle, warn })
+    const { files, warnings } = this.history
+    this.#handle = handle
+    files.warn = warn
+    for (const info of warnings) warn(info)
+    this.#measuring = setInterval(() => void files.measure(), measureEveryMs).unref()
   }
 
-  storeHistory(write: HistoryWrite): void {
-    this.history.write(write)
-  }
-
-  copyHistory(): HistoryCopy | undefined {
-    return this.history.copy()
+  writeHistory(write: FileWrite): void {
+    const { files } = this.history
+    if (this.#handle === undefined && this.#measuring !== undefined) return
+    this.#writing = files.write(write).then(
+      () => this.#handle?.({ type: 'history-stored' }),
+      (error: unknown) => {
+        const info = `cannot write the history in ${files.folder}: ${describeTrouble(error)}`
+        this.#handle?.({ type: 'store-failed', info })
+      },
+    )
   }
 
   async close(): Promise<void> {
-    await this.history.close()
+    await this.#closeHistory()
     await this.log.close()
   }
 
   /** Closes the stores as if the process had been killed. */
   async abandon(): Promise<void> {
-    await Promise.all([this.history.close(), this.log.abandon()])
+    await Promise.all([this.#closeHistory(), this.log.abandon()])
+  }
+
+  /** Waits for the write in progress. */
+  async #closeHistory(): Promise<void> {
+    this.#handle = undefined
+    clearInterval(this.#measuring)
+    await this.#writing
+    this.history.files.close()
   }
 }

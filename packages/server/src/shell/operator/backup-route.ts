@@ -3,13 +3,12 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { aboutBackupOf, backupBytes } from '../backup/backup-file.js'
 import { redactedHistory } from '../backup/history-section.js'
-import { partsInMemory } from '../disk/history/history-copy.js'
 import { refuse, type OperatorRoute, type OperatorServer } from './operator-api.js'
 
 /** A backup keeps disk space from being freed, so a stalled download is ended. */
 const stallLimitMs = 120_000
 
-export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRoute => ({
+export const backupRoute = ({ core }: OperatorServer): OperatorRoute => ({
   path: '/backup',
   stream: (query, response) => {
     const why = query.has('allow-stale') ? undefined : core().whyStale()
@@ -18,10 +17,8 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
     response.writeHead(200, { 'content-type': 'application/octet-stream' })
     const messages = core().backup()
     // Copy the history in the same event-loop turn as the log, so that no message is missing from both.
-    const history = copyHistory()
-    const inMemory = core().historyInMemory()
-    const stored = inMemory === undefined ? history?.parts : partsInMemory(inMemory)
-    const parts = redactedHistory(stored, core().inspect().redaction())
+    const history = core().inspect().copyHistory()
+    const parts = redactedHistory(history?.parts, core().inspect().redaction())
     response.once('close', () => {
       messages.return?.()
       history?.close()

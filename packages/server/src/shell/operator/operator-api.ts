@@ -9,7 +9,6 @@ import { answerWithoutEnd, bearerOf, failRequest, isSameText, jsonAnswer } from 
 import type { Address } from '@jwp/protocol'
 import type { ServerCore, ServerInput } from '@jwp/server/core'
 import type { ClientShell } from '../client-shell.js'
-import type { HistoryCopy } from '../disk/history/history-copy.js'
 import type { OpenFeeds } from '../open-feeds.js'
 import { readBody } from '../read-body.js'
 import type { TreeWatch } from '../watch/tree-watch.js'
@@ -23,8 +22,6 @@ const maxBodyBytes = 16_384
 /** What a route may use of its server, once that has started. */
 export interface OperatorServer {
   readonly core: () => ServerCore
-  /** Undefined if there is no history on disk. */
-  readonly copyHistory: () => HistoryCopy | undefined
   readonly handle: (input: ServerInput) => void
   readonly self: () => Address
   readonly clients: ClientShell

@@ -20,7 +20,7 @@ import { VisitClient } from '../processes/visit-client.js'
 import { absentTooLong, type Absences } from './absences.js'
 import type { BacklogLosses } from './backlog-losses.js'
 import { Checker, type CheckedRun } from './checker.js'
-import { excuseOnEitherSide, type Fork } from './forks.js'
+import { excuseForSkipped, excuseOnEitherSide, type Fork } from './forks.js'
 import { isVisit, visitorOf } from './is-visit.js'
 import { positionsByKey, type ShadowLog } from './log-shadow.js'
 import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
@@ -216,6 +216,8 @@ export class Backlog extends Checker implements Observer {
       // messages for it.
       if (this.losses.wasReported(name, key))
         return this.losses.excuse(name, key) ?? excuseOnEitherSide(forks, key, index)
+      const skipped = has.has(key) ? undefined : excuseForSkipped(forks, log.entries[index - 1]!, has)
+      if (skipped !== undefined) return skipped
       // A merge can move a message from before a login to after it.
       const moved = forks.find((fork) => this.#precededLogin(fork.keys.get(key), name, fork))
       if (moved !== undefined || policy === 'all') return moved?.excuse

@@ -40,6 +40,8 @@ export interface Fork {
    * surviving log, unless they are lost.
    */
   readonly keys: Map<string, LogIndex>
+  /** By publisher, the last sequence number that a `skip` entry of the abandoned log branch reported as lost. */
+  readonly skipped: Map<string, number>
   /** The servers that applied any entry of the abandoned log branch. */
   readonly servers: Set<ServerProcess>
 }
@@ -51,6 +53,7 @@ export interface Position {
 
 interface AppliedEntry extends Position {
   readonly key: string
+  readonly skips: ShadowLog['entries'][number]['skips']
   readonly previous: AppliedEntry | undefined
   /** When a server first applied this entry. */
   readonly appliedMs: number
@@ -118,6 +121,7 @@ export class Forks implements Observer {
       if (fork === undefined) continue
       this.#forkOf.set(entry, fork)
       fork.keys.set(entry.key, Math.min(entry.index, fork.keys.get(entry.key) ?? Infinity))
+      for (const [publisher, upTo] of entry.skips) fork.skipped.set(publisher, upTo)
       for (const server of entry.newestAt) fork.servers.add(server)
       fork.toMs = Math.max(fork.toMs, entry.newestUntilMs)
     }
@@ -160,6 +164,7 @@ export class Forks implements Observer {
       fromMs,
       toMs,
       keys: new Map<string, LogIndex>(),
+      skipped: new Map<string, number>(),
       servers: new Set<ServerProcess>(),
     }
     this.all.push(fork)
@@ -174,8 +179,8 @@ export class Forks implements Observer {
     for (let index = end; index > 0 && previous === undefined; index--)
       previous = this.#applied.get(idOf({ epoch: entries[index - 1]!.epoch, index }))
     for (let index = (previous?.index ?? 0) + 1; index <= end; index++) {
-      const { epoch, key } = entries[index - 1]!
-      previous = { epoch, index, key, previous, appliedMs: nowMs, newestUntilMs: nowMs, newestAt: [] }
+      const { epoch, key, skips } = entries[index - 1]!
+      previous = { epoch, index, key, skips, previous, appliedMs: nowMs, newestUntilMs: nowMs, newestAt: [] }
       this.#applied.set(idOf(previous), previous)
     }
     return previous
@@ -195,4 +200,22 @@ export class Forks implements Observer {
  */
 export function excuseOnEitherSide(forks: readonly Fork[], key: string, index = 0): string | undefined {
   return forks.find(({ keys, first, last }) => keys.has(key) || (index >= first && index <= last))?.excuse
+}
+
+/**
+ * With three sides, one merge can report a message as lost although a later merge finds it. A client that has read on
+ * from the first merge has newer messages of that publisher, and discards it.
+ * @param forks the abandoned log branches that the client has read
+ * @param received the keys of the client's messages
+ */
+export function excuseForSkipped(
+  forks: readonly Fork[],
+  { publisher, n }: { readonly publisher: string; readonly n: number },
+  received: { has(key: string): boolean },
+): string | undefined {
+  const isPassed = ({ skipped }: Fork): boolean => {
+    const upTo = skipped.get(publisher) ?? 0
+    return n <= upTo && received.has(`${publisher}:${upTo + 1}`)
+  }
+  return forks.some(isPassed) ? 'an earlier merge had reported it as lost' : undefined
 }

@@ -89,7 +89,7 @@ export class HistoryPages extends Checker implements Observer {
 
   serverStarted({ options }: ServerProcess): void {
     const look = (): void => {
-      if ((options.disk?.history.spareBytes ?? Infinity) < Infinity) this.#hasStartedShort = true
+      if ((options.disk?.history.freeBytes ?? Infinity) < Infinity) this.#hasStartedShort = true
     }
     look()
     if (this.world.plan.readsHistory === true) this.world.queue.after(firstMeasuredMs, look)

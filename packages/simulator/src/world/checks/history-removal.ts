@@ -3,12 +3,13 @@
  * message.
  */
 import { entriesIn, filtersOverlap, type PolicyBody } from '@jwp/protocol'
+import { ClosedHistory } from '@jwp/server/core/internal'
 import type { Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
 import { bytesOf, purgedUpTo } from './kept-messages.js'
 import type { ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf } from './page-spans.js'
-import { jsonOf } from './read-bytes.js'
+import { asciiOf, jsonOf } from './read-bytes.js'
 import { matchesTopic } from './topic-matching.js'
 
 type Entries = ShadowLog['entries']
@@ -48,6 +49,8 @@ export function beyondCounts(entries: Entries, filter: string): Set<string> {
     }),
   )
 }
+
+const textOf = (contents: readonly Uint8Array[]): string => contents.map(asciiOf).join('')
 
 export class HistoryRemoval extends Checker {
   /**
@@ -178,10 +181,23 @@ export class HistoryRemoval extends Checker {
     const disks = this.world
       .alive()
       .flatMap(({ id, options: { disk } }) => (disk === undefined ? [] : [{ id, disk }]))
-    for (const { id, disk } of disks)
-      for (const [{ topic, first, firstTimestamp }] of disk.history.contents())
+    for (const { id, disk } of purges.length === 0 ? [] : disks) {
+      const chunks = [...new ClosedHistory(disk.history).copy().parts].flatMap(({ add }) => add)
+      for (const [{ topic, first, firstTimestamp }] of chunks)
         if (firstTimestamp <= purgedUpTo(purges, topic))
           this.accuse('purged messages leave the store', `${id} holds ${topic} at ${first}`)
+      // A merge can log a message again with a later timestamp, which the purge does not cover.
+      const isPurged = ({ timestamp, topic = '' }: Entries[number]): boolean =>
+        timestamp <= purgedUpTo(purges, topic)
+      const spared = textOf([
+        ...chunks.map(([, content]) => content),
+        ...entries.filter((it) => !isPurged(it)).map(({ body }) => body),
+      ])
+      const stored = textOf([...disk.history.list().keys()].map((name) => disk.history.contentOf(name)))
+      for (const { key, body } of entries.filter((it) => it.isActivity && isPurged(it)))
+        if (stored.includes(asciiOf(body)) && !spared.includes(asciiOf(body)))
+          this.accuse('purged messages are overwritten', `the files of ${id} hold ${key}`)
+    }
     return purges.length * disks.length
   }
 }

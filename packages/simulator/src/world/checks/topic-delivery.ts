@@ -8,7 +8,7 @@ import type { ClientProcess } from '../processes/client-process.js'
 import type { Delivery } from '../processes/delivery.js'
 import { isRoom } from '../processes/room-client.js'
 import { Checker } from './checker.js'
-import { excuseOnEitherSide } from './forks.js'
+import { excuseForSkipped, excuseOnEitherSide } from './forks.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { expiredWithGap } from './missed.js'
 import { matchesTopic } from './topic-matching.js'
@@ -101,6 +101,7 @@ export class TopicDelivery extends Checker implements Observer {
     const counter = coverage.of('a subscriber gets the messages that its filters match', 'messages')
     for (const [client, { open, spans, got, missed }] of this.#records) {
       if (!client.isAlive) continue
+      const seen = forks.seenBy(client.host)
       const [wanted, held] = [[...client.chosen], [...open.keys()].filter((filter) => filter !== undefined)]
       if (wanted.sort().join(' ') !== held.sort().join(' '))
         this.accuse(
@@ -119,7 +120,8 @@ export class TopicDelivery extends Checker implements Observer {
           const excuse =
             missed.has(key) && retention.hasExpired(key)
               ? expiredWithGap
-              : atStart && excuseOnEitherSide([atStart], key, index)
+              : ((atStart && excuseOnEitherSide([atStart], key, index)) ??
+                (got.has(key) ? undefined : excuseForSkipped(seen, { publisher, n }, got)))
           if (!counter.checksUnless(excuse)) continue
           this.judged++
           if (!got.has(key))

@@ -9,7 +9,7 @@ type Change = Extract<ServerInput, { type: 'change-retention' }>['change']
 export type HistoryFault = { readonly atMs: number; readonly target: Target } & (
   | { readonly kind: 'retention'; readonly change: Change }
   | { readonly kind: 'hide' }
-  /** `isScrubbed`: the store reports the damage before a reader meets it. */
+  /** `isScrubbed`: the server checks its files before a reader meets it. */
   | { readonly kind: 'damage'; readonly share: number; readonly isScrubbed: boolean }
   /** A temporary file leaves only this much of the disk free. */
   | { readonly kind: 'dip'; readonly freeBytes: number; readonly forMs: number }
@@ -93,11 +93,11 @@ export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
   } else if (fault.kind === 'dip') {
     const history = server?.options.disk?.history
     if (history === undefined) return
-    history.spareBytes = fault.freeBytes
-    scene.queue.after(fault.forMs, () => (history.spareBytes = Infinity))
+    history.freeBytes = fault.freeBytes
+    scene.queue.after(fault.forMs, () => (history.freeBytes = Infinity))
   } else {
-    const chunks = server?.options.disk?.history.damage(new Random(fault.atMs), fault.share) ?? []
-    if (fault.isScrubbed) server?.receive({ type: 'history-damaged', chunks })
+    server?.options.disk?.history.damage(new Random(fault.atMs), fault.share)
+    if (fault.isScrubbed) server?.receive({ type: 'history-damaged', chunks: [] })
   }
 }
 

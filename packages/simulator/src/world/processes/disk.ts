@@ -3,18 +3,18 @@
  * delay. At a crash, some of the pending changes may reach the disk without their completion being reported. The rest
  * are lost, and none is written in part, as in LMDB.
  */
-import type { LogEntry, LogIndex, Random } from '@jwp/protocol'
-import { entriesIn, logRuns, newestLevel, RunTable } from '@jwp/protocol'
+import type { LogEntry, LogIndex } from '@jwp/protocol'
+import { entriesIn, logRuns, newestLevel, Random, RunTable } from '@jwp/protocol'
 import {
   applyChange,
   MemoryLogStore,
   nothingStored,
-  type HistoryWrite,
   type ServerOptions,
   type StoreChange,
   type StoredBase,
   type StoredState,
 } from '@jwp/server/core'
+import type { FileWrite } from '@jwp/server/core/internal'
 import type { EventQueue } from '../event-queue.js'
 import { HistoryDisk } from './history-disk.js'
 
@@ -36,7 +36,7 @@ export interface DiskEvents {
 
 export class Disk {
   readonly history = new HistoryDisk()
-  #pendingHistory: HistoryWrite | undefined
+  #pendingHistory: FileWrite | undefined
   #historyWrites = 0
   readonly #queue: EventQueue
   readonly #random: Random
@@ -122,7 +122,7 @@ export class Disk {
     return {
       log: this.#log,
       logCache,
-      history: this.history,
+      historyFiles: this.history,
       ...(state && { restored: { ...state, runs: [] } }),
     }
   }
@@ -142,7 +142,7 @@ export class Disk {
    * History writes are independent of the journal, and alternate between being faster and slower than any journal
    * write.
    */
-  writeHistory(write: HistoryWrite): void {
+  writeHistory(write: FileWrite): void {
     if (this.#pendingHistory !== undefined) throw new Error('two writes of the history at once')
     const life = this.#generation
     if (!this.#isFull) this.#pendingHistory = write
@@ -172,8 +172,9 @@ export class Disk {
       : this.#random.below(this.#pendingChanges.length + 1)
     for (const change of this.#pendingChanges.slice(0, written)) this.#content.apply(change)
     this.#pendingChanges = []
-    if (this.#pendingHistory !== undefined && (inOrder || this.#random.chance(0.5)))
-      this.history.write(this.#pendingHistory)
+    if (this.#pendingHistory !== undefined && inOrder) this.history.write(this.#pendingHistory)
+    else if (this.#pendingHistory !== undefined)
+      this.history.tear(this.#pendingHistory, new Random(this.#random.below(2 ** 31)))
     this.#pendingHistory = undefined
     this.#events = undefined
   }

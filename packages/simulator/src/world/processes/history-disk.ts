@@ -1,26 +1,46 @@
-/** The history store of a simulated disk. Its chunks can be damaged, and other programs can take its space. */
+/** The history's files on a simulated disk. A crash tears a write, files get damaged, and others take the space. */
 import type { Random } from '@jwp/protocol'
-import { MemoryHistoryStore, type Chunk, type HistoryWrite } from '@jwp/server/core'
+import { MemoryFiles, type FileChange, type FileWrite } from '@jwp/server/core/internal'
 
-export class HistoryDisk extends MemoryHistoryStore {
-  override spareBytes = Infinity
-  readonly #damaged = new Set<Chunk>()
+/** Segments are tiny, so that short runs seal, compact and drop some. */
+const segmentBytes = 8_192
+/** Damage hits a file in blocks of this size. */
+const blockBytes = 256
 
-  override read(chunk: Chunk): Uint8Array | 'damaged' | 'removed' {
-    return this.#damaged.has(chunk) ? 'damaged' : super.read(chunk)
+export class HistoryDisk extends MemoryFiles {
+  constructor() {
+    super(false, segmentBytes)
   }
 
-  /** The state passes through JSON, as on a real disk. */
-  override write(write: HistoryWrite): void {
-    for (const [chunk] of write.add) this.#damaged.delete(chunk)
-    super.write({ ...write, state: JSON.parse(JSON.stringify(write.state)) })
+  /** Makes the changes of a write that a crash ends: all those of some stages, and any parts of the next stage. */
+  tear(write: FileWrite, random: Random): void {
+    const done = random.below(write.length + 1)
+    this.write(write.slice(0, done))
+    const stopped = new Set<string>()
+    for (const change of write[done] ?? []) {
+      if (stopped.has(change.name)) continue
+      if (random.chance(0.5)) this.change(change)
+      else {
+        stopped.add(change.name)
+        for (const part of partOf(change, random)) this.change(part)
+      }
+    }
   }
 
-  /** Damages each chunk with this probability. @returns the damaged chunks */
-  damage(random: Random, share: number): Chunk[] {
-    const chunks = [...this.topics()].flatMap(([topic]) => [...this.ofTopic(topic, 0)])
-    const hit = chunks.filter(() => random.chance(share))
-    for (const chunk of hit) this.#damaged.add(chunk)
-    return hit
+  /** Flips a bit in each block with this probability. One copy of the manifest is spared. */
+  damage(random: Random, share: number): void {
+    for (const name of this.list().keys()) {
+      const bytes = this.contentOf(name)
+      for (let at = 0; at < bytes.length && !name.endsWith('-b'); at += blockBytes)
+        if (random.chance(share)) bytes[at + random.below(Math.min(blockBytes, bytes.length - at))]! ^= 1
+    }
   }
+}
+
+function partOf(change: FileChange, random: Random): FileChange[] {
+  const { name } = change
+  if (change.does === 'write')
+    return [{ ...change, bytes: change.bytes.subarray(0, random.below(change.bytes.length)) }]
+  if (change.does === 'erase') return [{ ...change, ranges: change.ranges.filter(() => random.chance(0.5)) }]
+  return change.does === 'truncate' ? [{ does: 'erase', name, ranges: [[change.length, Infinity]] }] : []
 }

@@ -449,6 +449,8 @@ export class ServerProcess implements Listener {
       case 'store':
         return this.options.disk?.write(effect.change)
       case 'store-history':
+        throw new Error('the simulator gives the core no HistoryStore')
+      case 'write-history':
         return this.options.disk?.writeHistory(effect.write)
       case 'client-refused':
         if (effect.code === 'no-room') this.overQuota.add(effect.clientId)

@@ -165,8 +165,8 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     title:
       'an MQTT session is ended for overflow although its backlog is within its quota, in a run where another topic is busy',
     file: 'server/dist/core/broker/history/eviction/expiry.js',
-    from: '< rules.backlogBytes',
-    to: '< rules.backlogBytes / 8',
+    from: 'thinned.bytes <= rules.backlogBytes',
+    to: 'thinned.bytes <= (rules.backlogBytes /= 8)',
     breaks: 'an MQTT session is resumed',
   },
   {

@@ -26,8 +26,8 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'a retention count limit miscounts stored messages that another server has reported as removed',
     file: 'server/dist/core/broker/history/reading/history.js',
-    from: '!archive.topics.counts(chunk)',
-    to: 'chunk.lastTimestamp <= row.removedTimestamp',
+    from: 'of archive.seriesOf(topic))',
+    to: 'of archive.seriesOf(topic, row?.removedTimestamp))',
     in: 'history',
   },
   {
@@ -63,6 +63,13 @@ export const historyMutants: readonly Mutant[] = [
     file: 'server/dist/core/broker/history/eviction/expiry.js',
     from: 'judge(oldest, 1, 0)',
     to: "rules.isPurged(topic, oldest) ? 'all' : judge(oldest, 1, 0)",
+    in: 'history',
+  },
+  {
+    title: 'purged messages are removed, but not overwritten',
+    file: 'server/dist/core/broker/history/segments/cleaner.js',
+    from: 'this.#isUrgent ? 0 : nowMs + eraseAfterMs',
+    to: 'nowMs + eraseAfterMs',
     in: 'history',
   },
   {

@@ -1,29 +1,25 @@
 /** Moves messages from the log to the archive, schedules eviction, and hands each write to the store. */
 import { maxBatchBytes, type LogEntry, type LogIndex, type Timestamp } from '@jwp/protocol'
-import { topicAt } from '@jwp/protocol/internal'
 import type { OldEntries } from '../../replication/host.js'
-import { type LogProjection, type Restart, entryOverheadBytes } from '../../replication/services.js'
-import type { LossCause } from '../common/loss-ledger.js'
+import { type LogProjection, type Restart } from '../../replication/services.js'
 import type { OldestBacklog } from '../durable/backlog.js'
 import type { RetentionPolicy } from '../retention/policies.js'
-import { chunkOf, inChunks, lastOf, slicesAfter, type LooseChunk, type Slice } from './storage/chunks.js'
+import { MemoryFiles } from './segments/memory-files.js'
+import type { Slice } from './storage/chunks.js'
+import { Admission } from './eviction/admission.js'
 import { Eviction } from './eviction/eviction.js'
 import { Expiry, type ExpiryNeeds } from './eviction/expiry.js'
 import type { Losses } from './loss/losses.js'
 import { skippedTopicsAt } from './loss/skipped-topics.js'
-import { MemoryHistoryStore } from './storage/memory-store.js'
+import { StoreFiles } from './storage/store-files.js'
 import { PendingFilters } from './eviction/pending-filters.js'
 import { PendingSessions } from './eviction/pending-sessions.js'
 import { PendingUsers } from './eviction/pending-users.js'
 import { rangesOf, within, without, type Range } from './storage/ranges.js'
-import { amountOf, intervalOf, Removals } from './eviction/removals.js'
-import { Rules, type Span } from './eviction/rules.js'
+import { Removals } from './eviction/removals.js'
+import { Rules } from './eviction/rules.js'
 
-/**
- * Size limits for one batch of the archive. A reader of many topics must sort a whole batch, but larger batches put
- * more messages of a topic into one chunk.
- */
-const maxBatchTopics = 1_024
+/** The most runs to judge and sort at once. */
 const maxBatchRuns = 8_192
 /** No further batch is added to a write once the write needs this share of the free disk space. */
 const maxWriteShare = 1 / 8
@@ -39,8 +35,6 @@ const catchUpMs = 30_000
 const storeAgesEveryMs = 5_000
 /** The additional delay before message ages are stored if there are no new messages. */
 const storeIdleAgesAfterMs = 55_000
-
-type Totals = { count: number; bytes: number }
 
 export interface ArchiverNeeds extends ExpiryNeeds {
   readonly losses: Pick<Losses, 'ofPending' | 'unfilled'>
@@ -77,9 +71,10 @@ export class Archiver implements LogProjection {
     this.#expiry = new Expiry(needs, this.#removals)
   }
 
-  /** Whether additions to the archive must wait, because a write is in progress or eviction must free space first. */
+  /** Whether additions to the archive must wait, because a write is in progress or space must be freed first. */
   get isBusy(): boolean {
-    return this.needs.archive.isWriting || this.#eviction.isOverCapacity
+    const { archive } = this.needs
+    return archive.isWriting || archive.store.needsSpace || this.#eviction.isOverCapacity
   }
 
   get capacity(): number {
@@ -117,54 +112,68 @@ export class Archiver implements LogProjection {
       () => [...log.mixedRunsBetween(log.base + 1, upTo)].reduce((sum, run) => sum + run.byteLength, 0),
     )
     if (this.isBusy) return covered
-    const rules = this.#rules(upTo, old)
-    const newer = new Map<string, Totals>()
+    const admission = new Admission(this.needs, this.#rules(upTo, old), this.#eviction, this.#removals)
     // Eviction runs only after the write, so the write must fit in the space that is free now.
     const maxBytes = archive.topics.bytes + archive.store.spareBytes * maxWriteShare
     for (const range of missing)
       for (const [batch, slices] of this.#batchesOf(range))
-        if (archive.topics.bytes <= maxBytes) archive.add(batch, this.#keep(slices, rules, newer))
+        if (archive.topics.bytes <= maxBytes) archive.add(batch, admission.keep(slices), 'log')
     this.write()
     return archive.isWriting ? covered : upTo
   }
 
   tick(): void {
-    const { archive, time, log, policies, options, lossLedger } = this.needs
+    const { archive, time, log, policies, lossLedger } = this.needs
     this.#resumeLosses()
     archive.ages.look(log.lastTimestamp, time.nowMs)
     if (archive.isWriting) return
     this.#eviction.watchDisk(() => this.#rules())
     if (time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
-    if (this.#eviction.isOverCapacity) this.#eviction.makeRoom(this.#rules())
-    else if (archive.topics.all.size === 0) this.#enforced = policies.version
+    if (this.#eviction.isDue) this.#eviction.makeRoom(this.#rules())
+    else if (archive.topics.all.size === 0) this.#finishEnforcing()
     else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
     else if (this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs) this.#expire()
     const areAgesDue =
       time.nowMs >= this.#nextAgesMs && (archive.ages.newest !== this.#storedAge || this.#areAgesStale)
     const isDue = areAgesDue || lossLedger.revision !== this.#storedLosses
-    if (archive.hasChanged || (isDue && options.disk?.history !== undefined)) this.write()
+    if (archive.hasChanged || (isDue && archive.files.isVolatile !== true)) return this.write()
+    if (time.nowMs < (archive.store.nextMs ?? Infinity)) return
+    archive.store.maintain(time.nowMs, this.#eviction.limit)
+    if (archive.hasChanged) this.#flush()
   }
 
   nextDeadlineMs(): number | undefined {
     const { archive, time, policies } = this.needs
-    if (archive.isWriting || archive.topics.all.size === 0) return undefined
+    if (archive.isWriting) return undefined
+    const { nextMs } = archive.store
+    const storeMs = nextMs === undefined ? undefined : Math.max(time.nowMs, nextMs)
+    if (archive.topics.all.size === 0) return storeMs
     const isChanged = time.nowMs >= this.#pausedUntilMs && this.#enforced !== policies.version
-    return isChanged || this.#eviction.isOverCapacity ? time.nowMs : this.#nextExpiryMs
+    return isChanged || this.#eviction.isDue ? time.nowMs : Math.min(this.#nextExpiryMs, storeMs ?? Infinity)
   }
 
   /**
-   * Stores the archive's staged changes. With a disk, the write is asynchronous, and ends with the `history-stored`
-   * input.
+   * Stores the archive's staged changes, together with a step of the store's background work. With a disk, the write is
+   * asynchronous, and ends with the `history-stored` input.
    */
   write(): void {
-    const { archive, outbox, options, time, lossLedger } = this.needs
+    this.needs.archive.store.maintain(this.needs.time.nowMs, this.#eviction.limit)
+    this.#flush()
+  }
+
+  #flush(): void {
+    const { archive, outbox, time, lossLedger } = this.needs
+    const { files } = archive
     this.#resumeLosses()
     const write = archive.takeWrite(lossLedger.status)
     this.#storedLosses = lossLedger.revision
     this.#storedAge = archive.ages.newest
     this.#nextAgesMs = time.nowMs + storeAgesEveryMs
-    if (options.disk?.history !== undefined) return outbox.push({ type: 'store-history', write })
-    if (archive.store instanceof MemoryHistoryStore) archive.store.write(write)
+    if (files instanceof StoreFiles)
+      return outbox.push({ type: 'store-history', write: files.translate(write) })
+    if (!(files instanceof MemoryFiles && files.isVolatile))
+      return outbox.push({ type: 'write-history', write })
+    files.write(write)
     archive.written()
   }
 
@@ -191,7 +200,7 @@ export class Archiver implements LogProjection {
   restart({ common, commonWithRoot = common, base }: Restart): void {
     const { archive, log, time } = this.needs
     this.#pausedUntilMs = time.nowMs + catchUpMs
-    archive.revision++
+    archive.revise()
     if (common >= log.base) return
     // Keep the loss records up to `commonWithRoot`, where the old log diverges from the root's. Entries up to there are
     // not archived again, so nothing would recreate those records.
@@ -217,16 +226,24 @@ export class Archiver implements LogProjection {
     if (this.#storedLosses !== undefined) return
     const { archive, lossLedger } = this.needs
     this.#storedLosses = 0
-    lossLedger.resume(archive.earlierLosses, archive.store.downtimeMs)
+    lossLedger.resume(archive.earlierLosses, archive.downtimeMs)
   }
 
   #expire(): void {
     const { time, policies } = this.needs
     if (this.#enforcing !== policies.version) this.#expiry.restart()
     this.#enforcing = policies.version
-    this.#nextExpiryMs = time.nowMs + expireEveryMs
     this.#eviction.recount()
-    if (this.#expiry.advance(this.#rules())) this.#enforced = policies.version
+    const outcome = this.#expiry.advance(this.#rules())
+    this.#nextExpiryMs = time.nowMs + (outcome === 'behind' ? 0 : expireEveryMs)
+    if (outcome === 'ended') this.#finishEnforcing()
+  }
+
+  /** Every message that the current policies and purges remove is dead now, so a purge's erasure can begin. */
+  #finishEnforcing(): void {
+    const { archive, policies } = this.needs
+    if (this.#enforced !== policies.version) archive.store.eraseSoon()
+    this.#enforced = policies.version
   }
 
   #reviewLosses(): void {
@@ -291,18 +308,13 @@ export class Archiver implements LogProjection {
   /** Splits a log range into batches. A batch's slices may mix topics and publishers. */
   *#batchesOf({ epoch, from, to }: Range): Generator<[Range, Slice[]]> {
     let [start, index, bytes, runs] = [from, from, 0, 0]
-    const topics = new Set<string | undefined>()
     let slices: Slice[] = []
     let fromTimestamp: number | undefined
     for (const whole of this.needs.log.mixedRunsBetween(from + 1, to))
       for (let k = 0; k < whole.count;) {
         const isMixed = whole.columns !== undefined
-        // A batch is copied in one frame, so it must not take a long run whole.
         const fitting = whole.endWithin(k, maxBatchBytes)
-        const last = isMixed ? Math.min(fitting, k + maxBatchRuns - runs) : k + 1
-        let end = k
-        while (end < last && topics.size < maxBatchTopics) topics.add(topicAt(whole, end++))
-        const run = whole.slice(k, isMixed ? end : fitting)
+        const run = whole.slice(k, isMixed ? Math.min(fitting, k + maxBatchRuns - runs) : fitting)
         fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
         if (run.kind === 'activity') {
           slices.push({ run, index: index + 1 })
@@ -311,78 +323,9 @@ export class Archiver implements LogProjection {
         k += run.count
         index += run.count
         bytes += run.byteLength
-        const hasRoom = bytes < maxBatchBytes && runs < maxBatchRuns && topics.size < maxBatchTopics
-        if (index < to && hasRoom) continue
-        topics.clear()
+        if (index < to && bytes < maxBatchBytes && runs < maxBatchRuns) continue
         yield [{ epoch, from: start, to: index, fromTimestamp, toTimestamp: run.lastTimestamp }, slices]
         ;[start, bytes, runs, slices, fromTimestamp] = [index, 0, 0, [], undefined]
       }
-  }
-
-  /**
-   * Groups the slices into chunks by topic, and returns the chunks that the retention rules keep.
-   * @param newer by topic, the totals of the log's messages that follow those processed so far; updated in place
-   */
-  #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): LooseChunk[] {
-    const { logTopics, policies } = this.needs
-    const whyNot = this.#eviction.admission(rules)
-    const kept: LooseChunk[] = []
-    for (const [topic, chunks] of inChunks(
-      this.#removals.withoutFlood(slices, rules, this.#eviction.room()),
-    )) {
-      let left = newer.get(topic)
-      if (left === undefined) {
-        const { count, bytes } = logTopics.totalsOf(topic)
-        newer.set(topic, (left = { count, bytes }))
-      }
-      const purgedUpTo = policies.purgedUpTo(topic || undefined)
-      for (const whole of chunks) {
-        for (const { run } of whole) {
-          left.count -= run.count
-          left.bytes -= run.byteLength + run.count * entryOverheadBytes
-        }
-        const chunk = purgedUpTo < whole[0]!.run.firstTimestamp ? whole : slicesAfter(whole, purgedUpTo)
-        const part = chunk.length === 0 ? undefined : this.#keepOf(topic, chunk, left, rules, whyNot)
-        if (part !== undefined) kept.push(part)
-      }
-    }
-    return kept
-  }
-
-  #keepOf(
-    topic: string,
-    slices: readonly Slice[],
-    newer: Totals,
-    rules: Rules,
-    whyNot: (topic: string, isReliable: boolean) => LossCause | undefined,
-  ): LooseChunk | undefined {
-    const last = slices.at(-1)!
-    const [first, index] = [slices[0]!.index, lastOf(last)]
-    const parts = rules.containsWindow([first, index]) ? slices.map(intervalOf) : undefined
-    const span: Span = { first, index, timestamp: last.run.lastTimestamp, parts }
-    const all = amountOf(slices)
-    const keeps = rules.keeps(topic, span, newer)
-    // Counting the messages above QoS 0 means reading every message. If all are being dropped and no MQTT session is
-    // waiting for them, use the total as an upper bound instead.
-    const some =
-      keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
-        ? { count: all.count, index: rules.lastReliableOf(slices) }
-        : amountOf(rules.reliableOf(slices))
-    const kept = keeps === 'some' ? rules.wantedOf(topic, span, slices) : keeps === 'all' ? slices : []
-    const cause = kept.length === 0 ? undefined : whyNot(topic, some.count > 0)
-    if (keeps === 'none' || cause !== undefined) {
-      this.#removals.removed(topic, span, all.count, some, rules, cause)
-      return undefined
-    }
-    const { count } = amountOf(kept)
-    if (count < all.count) this.#removals.thinned(topic, span, all.count - count, rules)
-    if (count === 0) return undefined
-    const [chunk, content] = chunkOf(kept)
-    const reliableKept = count < all.count ? amountOf(rules.reliableOf(kept)).count : some.count
-    return [
-      chunk,
-      content,
-      reliableKept === count ? 'reliable' : reliableKept === 0 ? 'unreliable' : undefined,
-    ]
   }
 }

@@ -9,19 +9,24 @@ import { History } from './reading/history.js'
 import { LogTopics } from './storage/log-topics.js'
 import { DroppedPublishers } from './loss/dropped-publishers.js'
 import { Losses } from './loss/losses.js'
-import { MemoryHistoryStore } from './storage/memory-store.js'
+import type { HistoryFiles } from './segments/files.js'
+import { MemoryFiles } from './segments/memory-files.js'
 import type { HistoryStore } from './storage/store.js'
+import { StoreFiles } from './storage/store-files.js'
 import type { ArchiveParts } from './archive-parts.js'
 
-type Needs = Omit<ArchiveParts, 'archive' | 'logTopics'> & {
-  readonly historyStore: HistoryStore | undefined
+/** Where the history is kept. With neither, it stays in memory. */
+export interface HistoryDisk {
+  readonly history?: HistoryStore
+  readonly historyFiles?: HistoryFiles
 }
 
+type Needs = Omit<ArchiveParts, 'archive' | 'logTopics'> & { readonly historyDisk: HistoryDisk | undefined }
+
 export function createHistory(needs: Needs) {
-  const { policies, log, outbox } = needs
-  const archive = new Archive(needs.historyStore ?? new MemoryHistoryStore(), policies, ({ from, to }) =>
-    outbox.report({ event: 'warning', info: `the history of log entries ${from + 1} to ${to} is damaged` }),
-  )
+  const { policies, log, outbox, historyDisk: { history: store, historyFiles } = {} } = needs
+  const files = historyFiles ?? (store === undefined ? new MemoryFiles(true) : new StoreFiles(store))
+  const archive = new Archive(files, policies, (info) => outbox.report({ event: 'warning', info }))
   const logTopics = new LogTopics(log, needs.persistent.voids)
   const base = { ...needs, archive, logTopics }
   const losses: Losses = new Losses({ ...base, expected: () => copier.expected })

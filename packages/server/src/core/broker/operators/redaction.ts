@@ -12,7 +12,7 @@ import type { Purges } from '../retention/purges.js'
 import { decodeChange, encodeChange } from '../retention/retained-merge.js'
 import type { Retained } from '../retention/retained.js'
 import type { ArchiveParts } from '../history/archive-parts.js'
-import type { ArchiveState } from '../history/storage/archive.js'
+import { emptyState, type ArchiveState } from '../history/storage/state.js'
 import { decodeSlices } from '../history/storage/chunks.js'
 import type { History } from '../history/reading/history.js'
 import type { AgeMark } from '../history/storage/message-ages.js'
@@ -28,7 +28,6 @@ export interface RedactionNeeds
 
 /** Releases below this feature level cannot restore a backup with history. */
 const levelOfHistory = 3
-const emptyState: ArchiveState = { coverage: [], skips: [], forgotten: [], untracked: 0, ages: [] }
 const space = 0x20
 
 export class Redaction {

@@ -1,11 +1,10 @@
 /** Stops reading from publishers while replication or storage is slower than they are. */
-import type { HistoryStore } from '../history/storage/store.js'
 import type { LogMemory } from '../quotas/log-memory.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionParts } from '../sessions/parts.js'
 
 interface BackpressureNeeds extends SessionParts {
-  readonly archive: { readonly store: Pick<HistoryStore, 'spareBytes'> }
+  readonly archive: { readonly store: { readonly spareBytes: number } }
   readonly logMemory: Pick<LogMemory, 'load'>
 }
 

@@ -2,12 +2,12 @@
 import { lineageEnd, type LinkId, type LogIndex, type ServerMessage, type ServerStatus } from '@jwp/protocol'
 import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/services.js'
 import type { Archiver } from '../archiver.js'
-import type { LooseChunk } from '../storage/chunks.js'
+import type { Slice } from '../storage/chunks.js'
 import type { AbsentServers } from './absent-servers.js'
 import type { RemoteReads } from './remote-reads.js'
 import type { Losses } from '../loss/losses.js'
 import { rangesOf, union, within, without, type Range } from '../storage/ranges.js'
-import { chunksIn, importPart, type Part } from './parts.js'
+import { slicesIn, importPart, type Part } from './parts.js'
 import { noOffer, type Sources } from './sources.js'
 import type { ArchiveParts } from '../archive-parts.js'
 import type { History } from '../reading/history.js'
@@ -61,7 +61,7 @@ export class Copier implements TreeListener {
   #caughtUpAt: LogIndex = 0
   /** The parent's record of message ages, which is adopted once this server has the parent's log and policies. */
   #parentAges: readonly AgeMark[] | undefined
-  #received: (readonly [Part, LooseChunk[]])[] = []
+  #received: (readonly [Part, Slice[]])[] = []
   #receivedBytes = 0
   #progress: { entries: number; bytes: number } | undefined
   #cache: { readonly key: readonly unknown[]; readonly lacking: Range[]; readonly news: Range[] } | undefined
@@ -272,9 +272,9 @@ export class Copier implements TreeListener {
       this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : pauseMs)
       this.#nextWriteMs = time.nowMs + Math.floor(pauseMs / 2)
       if (part === undefined) return this.#invalidate()
-      const chunks = chunksIn(part, range)
-      if (chunks === undefined) return this.#giveUp('a server sent invalid data')
-      this.#received.push([part, chunks])
+      const slices = slicesIn(part, range)
+      if (slices === undefined) return this.#giveUp('a server sent invalid data')
+      this.#received.push([part, slices])
       this.#receivedBytes += bytes
     })
   }
@@ -308,8 +308,8 @@ export class Copier implements TreeListener {
 
   #write(): void {
     const { archive, archiver } = this.needs
-    for (const [part, chunks] of this.#received)
-      if (within([part.range], archive.coverage).length === 0) importPart(this.needs, part, chunks)
+    for (const [part, slices] of this.#received)
+      if (within([part.range], archive.coverage).length === 0) importPart(this.needs, part, slices)
     if (this.#progress !== undefined) {
       this.#progress.entries += entriesIn(this.#receivedRanges)
       this.#progress.bytes += this.#receivedBytes

@@ -1,28 +1,21 @@
 /** Exports a bounded part of an archived range, and imports it elsewhere. */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
-import { batchesOf } from '../reading/archive-scan.js'
-import { DamagedChunk, type Archive } from '../storage/archive.js'
-import {
-  chunkOf,
-  cut,
-  decodeSlices,
-  lastOf,
-  slicesAfter,
-  type LooseChunk,
-  type Slice,
-} from '../storage/chunks.js'
+import { extentsWithin, unbounded } from '../segments/extents.js'
+import { scanPages } from '../segments/lookups.js'
+import type { Archive } from '../storage/archive.js'
+import { chunksOf, decodeSlices, inLogOrder, lastOf, slicesAfter, type Slice } from '../storage/chunks.js'
 import { later, origin } from '../loss/expiry-marks.js'
 import { within, type Range } from '../storage/ranges.js'
 import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
-import type { Chunk } from '../storage/store.js'
 import type { ArchiveParts } from '../archive-parts.js'
 import type { Loss } from '../loss/lost-topics.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 
-/** Size limits for one transfer of history. It contains whole batches: as many as fit, and at least one. */
+/** Size limits for one transfer of history. A step of the scan that finds nothing counts as `stepBytes`. */
 const maxBytes = 262_144
-const maxChunks = 1_024
+const maxTopics = 1_024
+const stepBytes = 1_024
 /** The widest range of log indexes in one transfer, since they are encoded as 32-bit offsets. */
 const maxSpan = 2 ** 31
 /** Beyond this many topics, losses are reported for all topics together. */
@@ -33,53 +26,48 @@ const maxMarks = 16_384
  * if the archive lacks that end, or the data is damaged.
  */
 export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<string>): Part | undefined {
-  let range = within(archive.coverage, [wanted]).at(-1)
-  if (range?.to !== wanted.to) return undefined
-  const taken: Chunk[] = []
-  let [bytes, rows, rest] = [0, 0, range]
-  const [next] = archive.store.ofEpoch(range.epoch, range.to)
-  const newest = next !== undefined && next.batch.from < range.to ? next.batch.to : range.to
-  for (const chunks of batchesOf(archive.store, range.epoch, newest, true)) {
-    const { from, to, firstTimestamp } = chunks[0]!.batch
-    if (to <= range.from) break
-    const kept = chunks.filter((chunk) => !omit.has(chunk.topic) && archive.topics.counts(chunk))
-    const isFirst = rows === 0
-    bytes += kept.reduce((sum, { length }) => sum + length, 0)
-    rows += chunks.length
-    if (!isFirst && (bytes > maxBytes || rows > maxChunks || range.to - from > maxSpan)) {
-      range = rest
-      break
-    }
-    taken.push(...kept)
-    rest = { ...range, from, fromTimestamp: firstTimestamp - 1 }
+  const whole = within(archive.coverage, [wanted]).at(-1)
+  if (whole?.to !== wanted.to) return undefined
+  const { layout } = archive
+  const [slices, cut] = newestIn(archive, whole, omit)
+  if (archive.layout !== layout) return undefined
+  const { from, fromTimestamp } = cut ?? whole
+  const range = {
+    ...whole,
+    from,
+    fromTimestamp: Math.min(fromTimestamp, (slices[0]?.run.firstTimestamp ?? Infinity) - 1),
+    toTimestamp: Math.max(whole.toTimestamp, slices.at(-1)?.run.lastTimestamp ?? 0),
   }
-  try {
-    const chunks: Uint8Array[] = []
-    let { fromTimestamp, toTimestamp } = range
-    for (const chunk of taken.sort((a, b) => a.first - b.first)) {
-      const inside = partOf(archive, chunk, range)
-      if (inside === undefined) continue
-      chunks.push(inside[1])
-      fromTimestamp = Math.min(fromTimestamp, inside[0].firstTimestamp - 1)
-      toTimestamp = Math.max(toTimestamp, inside[0].lastTimestamp)
-    }
-    archive.assertIntact()
-    return { ...lossesIn(archive, { ...range, fromTimestamp, toTimestamp }), chunks }
-  } catch (error) {
-    if (error instanceof DamagedChunk) return undefined
-    throw error
-  }
+  return { ...lossesIn(archive, range), chunks: chunksOf(slices).map(([, content]) => content) }
 }
 
-/** The chunk's messages in the range, if it has any. */
-function partOf(archive: Archive, chunk: Chunk, { from, to }: Range): LooseChunk | undefined {
-  const content = archive.readEncoded(chunk)
-  if (content === undefined) return undefined
-  if (chunk.first > from && chunk.last <= to) return [chunk, content]
-  const slices = decodeSlices(content)
-    .filter((slice) => slice.index <= to && lastOf(slice) > from)
-    .map((it) => cut(it, Math.max(0, from + 1 - it.index), Math.min(it.run.count, to + 1 - it.index)))
-  return slices.length === 0 ? undefined : chunkOf(slices)
+/** The range's newest messages in log order, and the position before them if the range has more. */
+function newestIn(
+  { store: { segments } }: Archive,
+  { epoch, from, to }: Range,
+  omit: ReadonlySet<string>,
+): [Slice[], Pick<Range, 'from' | 'fromTimestamp'>?] {
+  const selection = { floorOf: (topic: string) => (omit.has(topic) ? Infinity : 0) }
+  const scan = { ...unbounded, afterIndex: from, beforeIndex: to + 1, isBackward: true, selection }
+  const [slices, topics] = [[] as Slice[], new Set<string | undefined>()]
+  let bytes = 0
+  let cut: Pick<Range, 'from' | 'fromTimestamp'> | undefined
+  for (const extent of extentsWithin(segments.extents.of(epoch), scan, true))
+    for (const found of scanPages(segments, extent, scan)) {
+      const { run, index } = found
+      const isFull =
+        bytes + (run?.byteLength ?? 0) > maxBytes || topics.size >= maxTopics || to - index > maxSpan
+      if (isFull && cut !== undefined) return [slices.reverse(), cut]
+      bytes += run?.byteLength ?? stepBytes
+      // A progress marker's own message may be yet to come.
+      if (run !== undefined) cut = { from: index - 1, fromTimestamp: run.firstTimestamp - 1 }
+      else if (index > from && index < (cut?.from ?? to))
+        cut = { from: index, fromTimestamp: found.timestamp }
+      if (run === undefined) continue
+      slices.push(found)
+      topics.add(run.topic)
+    }
+  return [slices.reverse()]
 }
 
 /**
@@ -135,35 +123,19 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   }
 }
 
-/** The part's chunks; undefined unless it is a valid answer to a request for `wanted`. */
-export function chunksIn({ range, chunks }: Part, wanted: Range): LooseChunk[] | undefined {
-  const { epoch, from, to } = range
+/** The part's messages in log order; undefined unless it is a valid answer to a request for `wanted`. */
+export function slicesIn({ range, chunks }: Part, wanted: Range): Slice[] | undefined {
+  const { epoch, from, to, fromTimestamp, toTimestamp } = range
   if (epoch !== wanted.epoch || to !== wanted.to || from < wanted.from || from >= to) return undefined
-  const newest = new Map<string | undefined, Slice>()
-  const isValid = (slice: Slice, topic: string | undefined): boolean => {
-    const { run, index } = slice
-    const before = newest.get(topic)
-    newest.set(topic, slice)
-    return (
-      run.kind === 'activity' &&
-      run.epoch === epoch &&
-      run.topic === topic &&
-      Number.isSafeInteger(index) &&
-      index > (before === undefined ? from : lastOf(before)) &&
-      lastOf(slice) <= to &&
-      run.firstTimestamp > (before?.run.lastTimestamp ?? range.fromTimestamp) &&
-      run.lastTimestamp <= range.toTimestamp
-    )
-  }
+  const isInRange = (slice: Slice): boolean =>
+    slice.run.epoch === epoch &&
+    slice.index > from &&
+    lastOf(slice) <= to &&
+    slice.run.firstTimestamp > fromTimestamp &&
+    slice.run.lastTimestamp <= toTimestamp
   try {
-    const valid: LooseChunk[] = []
-    for (const content of chunks) {
-      const slices = decodeSlices(content)
-      const topic = slices[0]?.run.topic
-      if (slices.length === 0 || !slices.every((slice) => isValid(slice, topic))) return undefined
-      valid.push(chunkOf(slices, content))
-    }
-    return valid
+    const slices = inLogOrder(chunks.flatMap(decodeSlices))
+    return slices?.every(isInRange) === true ? slices : undefined
   } catch (error) {
     if (error instanceof MalformedBytes || error instanceof RangeError) return undefined
     throw error
@@ -174,16 +146,11 @@ export function chunksIn({ range, chunks }: Part, wanted: Range): LooseChunk[] |
 export function importPart(
   { archive, log, policies }: ArchiveParts,
   part: Part,
-  chunks: readonly LooseChunk[],
+  slices: readonly Slice[],
 ): void {
   const { epoch, to, toTimestamp } = part.range
-  const kept = chunks.flatMap(([chunk, content]): LooseChunk[] => {
-    const purgedUpTo = policies.purgedUpTo(chunk.topic || undefined)
-    if (purgedUpTo < chunk.firstTimestamp) return [[chunk, content]]
-    const slices = slicesAfter(decodeSlices(content), purgedUpTo)
-    return slices.length === 0 ? [] : [chunkOf(slices)]
-  })
-  archive.add(part.range, kept)
+  const kept = slices.flatMap((slice) => slicesAfter([slice], policies.purgedUpTo(slice.run.topic)))
+  archive.add(part.range, kept, 'elsewhere')
   archive.isImporting = true
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
   const reliable = new Map(part.removedReliable)

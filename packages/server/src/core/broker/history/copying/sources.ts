@@ -106,9 +106,9 @@ export class Sources {
 
   /** @returns whether the message is a history request or reply from a neighbour */
   handle(link: LinkId, message: ServerMessage): boolean {
-    const { archive, links, options, quarantine, time } = this.needs
+    const { archive, links, quarantine, time } = this.needs
     if (!this.#offers.has(link)) return false
-    const own = mediumOf(options.disk?.history !== undefined)
+    const own = mediumOf(archive.files.isVolatile !== true)
     if (message.type === 'HISTORY_QUERY') {
       const { nonce } = message
       this.survey((offer) => {

@@ -14,9 +14,7 @@ import {
 import type { Cutoff, CutoffFields } from '../../retention/cutoffs.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import type { ArchiveParts } from '../archive-parts.js'
-import { decodeSlices } from '../storage/chunks.js'
 import type { PolicyEnds } from './policy-ends.js'
-import type { Chunk } from '../storage/store.js'
 
 const maxCached = 16_384
 
@@ -143,28 +141,9 @@ export class CutoffFloors {
       return false
     }
     if (isAmong(logTopics.runsOf(topic))) return end - left
-    // Chunks are keyed by their last message, so the next one may begin before the end.
-    const [next] = archive.store.ofTopic(topic, end + 1)
-    if (next !== undefined && next.firstTimestamp <= end && isAmong(this.#runsIn(next, end)))
-      return end - left
-    for (const chunk of archive.store.ofTopic(topic, end, true)) {
-      if (chunk.count <= left && chunk.lastTimestamp <= end)
-        [left, end] = [left - chunk.count, chunk.firstTimestamp - 1]
-      else if (isAmong(this.#runsIn(chunk, end))) return end - left
-    }
+    for (const { stretches } of archive.seriesOf(topic, 0, end + 1, true))
+      if (isAmong(stretches.map(({ timestamp, count }) => [timestamp, count] as const).reverse()))
+        return end - left
     return 0
-  }
-
-  /**
-   * The first timestamp and the count of each run of messages in the chunk, newest first. An unreadable chunk is
-   * approximated by one run: all its messages if it ends by `end`, otherwise only its first.
-   */
-  #runsIn(chunk: Chunk, end: Timestamp): (readonly [first: Timestamp, count: number])[] {
-    const content = this.needs.archive.store.read(chunk)
-    if (typeof content === 'string')
-      return [[chunk.firstTimestamp, chunk.lastTimestamp > end ? 1 : chunk.count]]
-    return decodeSlices(content)
-      .map(({ run }) => [run.firstTimestamp, run.count] as const)
-      .reverse()
   }
 }

@@ -8,10 +8,11 @@ const mebibyte = 1_048_576
 /** By default, the history leaves this share of the disk free, up to `maxFloorBytes`. */
 const floorShare = 1 / 10
 const maxFloorBytes = 512 * mebibyte
+/** The reserve is this share of the floor, within these bounds. */
+const reserveShare = 1 / 8
+const maxReserveBytes = 64 * mebibyte
 /** Enough disk space for a checkpoint of the log, a write of the archive and a step of its compaction. */
 const minReserveBytes = 16 * mebibyte
-/** The log's file takes up to this multiple of the log's size. */
-const logFileFactor = 2
 /** The few entries that an idle server logs must not evict history during a brief shortage. */
 const idleWriteBytes = 65_536
 const lastsMs = 60_000
@@ -22,42 +23,16 @@ const lastsMs = 60_000
 const slackShare = 1 / 8
 const warnEveryMs = 600_000
 
-/** A limit for the archive's size, while free space is below some level. */
-class Ceiling {
-  bytes = Infinity
-  #sinceMs = 0
-
-  /**
-   * Sets the size limit to `atFirst` when disk space becomes short, and lifts it when the shortage ends.
-   * @returns whether the shortage has lasted for `lastsMs`. The timer then restarts, so that the disk is measured again
-   * before the archive shrinks further.
-   */
-  look(isShort: boolean, atFirst: number, nowMs: number): boolean {
-    const isNew = this.bytes === Infinity
-    if (!isShort) this.bytes = Infinity
-    else if (isNew) this.bytes = atFirst
-    const hasLasted = isShort && !isNew && nowMs - this.#sinceMs >= lastsMs
-    if (isNew || hasLasted) this.#sinceMs = nowMs
-    return hasLasted
-  }
-}
-
 export class DiskFloor {
-  /**
-   * Limits history that no subscriber is waiting for, while free disk space is below the configured minimum
-   * (`floorBytes`).
-   */
-  readonly plain = new Ceiling()
-  /**
-   * Limits all history, including undelivered messages, while the disk is almost full (free space below
-   * `reserveBytes`).
-   */
-  readonly all = new Ceiling()
+  /** Limits history that no subscriber is waiting for, while free disk space is below the floor. */
+  plainBytes = Infinity
+  /** Limits all history, including undelivered messages, while free disk space is below the reserve. */
+  allBytes = Infinity
+  /** When free space fell below the floor, or was last compared with it after that. */
+  #sinceMs = 0
   #wasAbove = false
   #lastUsed = Infinity
-  /** The largest size of the log so far. Its file does not shrink. */
-  #logPeakBytes: number | undefined
-  /** The log's `appendedBytes` when the shortage began, or when the archive last shrank to make space for appends. */
+  /** The log's `appendedBytes` when free space fell below the reserve, or when the archive last shrank to restore it. */
   #appendedBefore: number | undefined
   #warned = { level: 0, atMs: 0 }
 
@@ -66,21 +41,15 @@ export class DiskFloor {
   ) {}
 
   get floorBytes(): number {
-    return this.needs.options.limits.historyMinFreeBytes ?? this.#defaultFloor
+    const { diskBytes = Infinity } = this.needs.archive.files
+    const byDefault = Math.min(maxFloorBytes, Math.floor(diskBytes * floorShare))
+    return this.needs.options.limits.historyMinFreeBytes ?? byDefault
   }
 
   /** Below this much free space, the disk is about to be full. */
   get reserveBytes(): number {
     const { floorBytes } = this
-    return Math.max(
-      Math.min(floorBytes / 2, this.#defaultFloor / 8),
-      Math.min(0.75 * floorBytes, minReserveBytes),
-    )
-  }
-
-  get #defaultFloor(): number {
-    const { diskBytes = Infinity } = this.needs.archive.store
-    return Math.min(maxFloorBytes, Math.floor(diskBytes * floorShare))
+    return Math.min(floorBytes, maxReserveBytes, Math.max(minReserveBytes, floorBytes * reserveShare))
   }
 
   /**
@@ -90,53 +59,45 @@ export class DiskFloor {
    * @param incomingBytes the size of the log entries that are about to be archived
    */
   look(used: number, plainBytes: () => number, incomingBytes: () => number): void {
-    const { archive, options, time } = this.needs
-    const { spareBytes: free } = archive.store
+    const { spareBytes: free } = this.needs.archive.store
     const [belowFloor, belowReserve] = [this.floorBytes - free, this.reserveBytes - free]
-    const slack = free * slackShare
-    const least = options.limits.historyMinFreeBytes === undefined ? slack : 0
-    this.#wasAbove ||= belowFloor <= 0
-    const atFirst = Math.max(least, used + (this.#wasAbove ? slack : 0))
-    if (this.plain.look(belowFloor > 0, atFirst, time.nowMs) && plainBytes() >= belowFloor)
-      this.plain.bytes = Math.max(least, used - belowFloor)
-    // If the last write grew the archive while the disk was almost full, give that space back at once.
-    const beforeWrite = Math.max(used - belowReserve, Math.min(used, this.#lastUsed))
-    this.#lastUsed = used
-    if (this.all.look(belowReserve > 0, beforeWrite, time.nowMs) && used >= belowReserve)
-      this.all.bytes = used - belowReserve
-    this.#yieldToLog(used, belowReserve)
-    this.#freeWorkingSpace(used, incomingBytes)
+    this.#keepFloor(used, belowFloor, free * slackShare, plainBytes)
+    this.#keepReserve(used, belowReserve, incomingBytes)
     this.#warn([this.floorBytes + belowFloor, belowFloor, belowReserve].filter((bytes) => bytes > 0).length)
   }
 
-  /**
-   * Lowers the archive's size limit at once if the log grows on a nearly full disk. Unlike a shortage that another
-   * program causes, this one will not pass by itself.
-   */
-  #yieldToLog(used: number, belowReserve: number): void {
-    const { log } = this.needs
-    const growth = Math.max(0, log.bytes - (this.#logPeakBytes ??= log.bytes))
-    this.#logPeakBytes += growth
-    const ceiling = Math.max(0, used - belowReserve, this.all.bytes - logFileFactor * growth)
-    this.all.bytes = Math.min(this.all.bytes, ceiling)
+  #keepFloor(used: number, shortfall: number, slack: number, plainBytes: () => number): void {
+    const { options, time } = this.needs
+    const least = options.limits.historyMinFreeBytes === undefined ? slack : 0
+    this.#wasAbove ||= shortfall <= 0
+    if (shortfall <= 0) this.plainBytes = Infinity
+    else if (this.plainBytes === Infinity) {
+      this.plainBytes = Math.max(least, used + (this.#wasAbove ? slack : 0))
+      this.#sinceMs = time.nowMs
+    } else if (time.nowMs - this.#sinceMs >= lastsMs) {
+      this.#sinceMs = time.nowMs
+      if (plainBytes() >= shortfall) this.plainBytes = Math.max(least, used - shortfall)
+    }
   }
 
   /**
-   * Lowers the archive's size limit at once if a server that is writing has too little free disk space. Writes need
-   * extra space even if the log does not grow: the journal is a sparse file, a checkpoint copies on write, and the
-   * archive evicts only after it has written.
+   * Lowers the limit at once if the server is writing. Writes need space even if the log does not grow: the journal is a
+   * sparse file, a checkpoint copies on write, and the archive evicts only after it has written.
    */
-  #freeWorkingSpace(used: number, incomingBytes: () => number): void {
-    const { archive, log } = this.needs
-    const shortfall = Math.min(this.reserveBytes, minReserveBytes) - archive.store.spareBytes
+  #keepReserve(used: number, shortfall: number, incomingBytes: () => number): void {
+    const { log } = this.needs
+    const beforeWrite = Math.max(used - shortfall, Math.min(used, this.#lastUsed))
+    this.#lastUsed = used
     if (shortfall <= 0) {
-      this.#appendedBefore = undefined
+      ;[this.allBytes, this.#appendedBefore] = [Infinity, undefined]
       return
     }
+    // If the last write took the disk below the reserve, give that space back.
+    if (this.allBytes === Infinity) this.allBytes = beforeWrite
     this.#appendedBefore ??= log.appendedBytes
     if (log.appendedBytes - this.#appendedBefore + incomingBytes() < idleWriteBytes) return
     this.#appendedBefore = log.appendedBytes
-    this.all.bytes = Math.min(this.all.bytes, Math.max(0, used - shortfall))
+    this.allBytes = Math.min(this.allBytes, Math.max(0, used - shortfall))
   }
 
   #warn(level: number): void {

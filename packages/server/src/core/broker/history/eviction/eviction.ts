@@ -2,12 +2,11 @@
 import type { LossCause } from '../../common/loss-ledger.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import { heapFor } from '../../quotas/quotas.js'
-import { sizeOf } from '../storage/chunks.js'
+import { partWhere, type Series } from '../segments/series.js'
 import { DiskFloor } from './disk-floor.js'
 import { bytesIn, overShare } from './fair-shares.js'
 import type { Removals } from './removals.js'
 import type { Rules } from './rules.js'
-import type { Chunk } from '../storage/store.js'
 import { branchOf, type TopicRow } from '../storage/topic-rows.js'
 import type { ArchiveParts } from '../archive-parts.js'
 
@@ -16,10 +15,12 @@ const memoryBytes = 67_108_864
 const diskBytes = 10_737_418_240
 /** Eviction shrinks the archive to this fraction of its limit, since choosing victims visits every topic. */
 const lowWater = 0.95
+/** The same if the topics are many and small, so that a visit would otherwise free little. */
 const lowWaterOfManyTopics = 0.7
+const smallTopicBytes = 65_536
 /** The share reserved for history that no subscriber is waiting for, so that one large backlog cannot erase it. */
 const plainShare = 1 / 4
-/** The most chunks to examine per topic. Beyond this, the whole topic counts as undelivered. */
+/** The most series to examine per topic. Beyond this, the whole topic counts as undelivered. */
 const maxWalked = 4_096
 /** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
 const topicBytes = 8_192
@@ -40,6 +41,8 @@ interface Portion {
    * undelivered portion. For the undelivered portion it is 0.
    */
   readonly newer: number
+  /** The bytes of all the topic's messages when it was measured. */
+  readonly total: number
 }
 
 /**
@@ -53,6 +56,13 @@ export class Eviction {
   readonly floor: DiskFloor
   /** By filter, the heap used by its topics (`bytes`) and by all topics (`total`) at the last count. */
   readonly #counted = new Map<string, { bytes: number; total: number }>()
+  /**
+   * The eviction in progress. It runs to its end even once the archive fits again, because the topics share their files:
+   * the oldest files are empty only when every victim has had its turn.
+   */
+  #pass: Generator<void> | undefined
+  /** The rules of the pass's current step. */
+  #rules!: Rules
 
   constructor(
     private readonly needs: ArchiveParts,
@@ -63,17 +73,26 @@ export class Eviction {
 
   /** The most bytes that the archive may hold at present. Undelivered messages may exceed this on a low disk. */
   get capacity(): number {
-    const { plain, all, floorBytes } = this.floor
+    const { plainBytes, allBytes, floorBytes } = this.floor
     const toFloor = this.#used + this.needs.archive.store.spareBytes - floorBytes
-    return Math.min(this.#limit, all.bytes, plain.bytes === Infinity ? Math.max(0, toFloor) : plain.bytes)
+    return Math.min(this.limit, allBytes, plainBytes === Infinity ? Math.max(0, toFloor) : plainBytes)
   }
 
   get isOverCapacity(): boolean {
-    return this.#used > Math.min(this.#limit, this.floor.all.bytes, this.floor.plain.bytes)
+    return this.#used > Math.min(this.limit, this.floor.allBytes, this.floor.plainBytes)
+  }
+
+  get hasAnySpace(): boolean {
+    return this.limit > 0 && this.floor.allBytes > 0
+  }
+
+  /** Whether `makeRoom` has work. */
+  get isDue(): boolean {
+    return this.#pass !== undefined || this.isOverCapacity
   }
 
   /** The value of `--history-bytes`, or its default. */
-  get #limit(): number {
+  get limit(): number {
     const { options } = this.needs
     const byDefault =
       options.disk === undefined ? Math.min(memoryBytes, Math.floor(heapFor('history', options))) : diskBytes
@@ -102,10 +121,10 @@ export class Eviction {
     const heap = heapFor('history', options)
     const fresh = new Set<string>()
     let used = topics.heapBytes
-    const limit = this.#limit
+    const limit = this.limit
     return (topic, isReliable) => {
       if (limit === 0) return 'history-full'
-      if (this.floor.all.bytes === 0) return 'disk-low'
+      if (this.floor.allBytes === 0) return 'disk-low'
       if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
       const hasRoom = used < heap / 2 && topics.filledBeside(topic) < this.#maxBranch
       const share = reserveRatio * (heap - used)
@@ -138,7 +157,7 @@ export class Eviction {
 
   /** The most topics under one first topic level: the number whose overhead takes half of the size limit. */
   get #maxBranch(): number {
-    return freeTopics + this.#limit / 2 / topicBytes
+    return freeTopics + this.limit / 2 / topicBytes
   }
 
   /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */
@@ -159,76 +178,85 @@ export class Eviction {
     return bytes + topicBytes * Math.max(0, filled - freeTopics)
   }
 
-  /**
-   * Frees space in the archive. History that no subscriber is waiting for is evicted first, then large backlogs. Small
-   * backlogs, which each fit in half of the space, are protected: at least that half is available to them together.
-   */
+  /** Takes a short step of freeing space in the archive. */
   makeRoom(rules: Rules): void {
+    this.#rules = rules
+    this.removals.beginStep()
+    if ((this.#pass ??= this.#evictAll()).next().done === true) this.#pass = undefined
+  }
+
+  /**
+   * History that no subscriber is waiting for is evicted first, then large backlogs. Small backlogs, which each fit in
+   * half of the space, are protected: at least that half is available to them together.
+   */
+  *#evictAll(): Generator<void> {
     const { archive, options } = this.needs
-    const { floor, removals } = this
+    const { floor } = this
     const { topics } = archive
     const used = this.#used
-    const isFull = used > this.#limit
-    const sparesPending = !isFull && used <= floor.all.bytes
-    const ceiling = sparesPending ? floor.plain.bytes : floor.all.bytes
+    const isFull = used > this.limit
+    const sparesPending = !isFull && used <= floor.allBytes
+    const ceiling = sparesPending ? floor.plainBytes : floor.allBytes
+    const hasSmallTopics = topics.filled > freeTopics && used < topics.filled * smallTopicBytes
     const target = isFull
-      ? this.#limit * (topics.filled > freeTopics ? lowWaterOfManyTopics : lowWater)
+      ? this.limit * (hasSmallTopics ? lowWaterOfManyTopics : lowWater)
       : Math.max(ceiling * lowWater, ceiling - floor.reserveBytes / 2)
-    const { plain, pending } = this.#portions(rules)
+    const { plain, pending } = this.#portions(this.#rules)
     const pendingCost = costOf(pending)
     const plainCost = used - pendingCost
     const forPlain = Math.min(plainCost, Math.max(isFull ? target * plainShare : 0, target - pendingCost))
     const cause = isFull ? 'history-full' : 'disk-low'
-    const shrink = (portions: readonly Portion[], cost: number, room: number): Set<TopicRow> =>
-      this.#shrink(portions, cost, room, rules, cause)
-    removals.beginStep()
-    const shrunk = shrink(plain, plainCost, forPlain)
-    if (sparesPending && !removals.isSpent) floor.plain.bytes = Math.max(ceiling, this.#used)
-    // The rest of this method evicts undelivered messages. Skip it if they are to be spared, or if one of their topics
-    // was shrunk above: one write to the store may evict from each topic only once.
-    if (sparesPending || pending.some(({ row }) => shrunk.has(row))) return
+    const shrunk = yield* this.#shrink(plain, plainCost, forPlain, cause)
+    if (sparesPending && floor.plainBytes < Infinity) floor.plainBytes = Math.max(ceiling, this.#used)
+    // Undelivered messages go only if the archive is still too large, and only by portions that are up to date.
+    if (sparesPending || !this.isOverCapacity || pending.some(({ row }) => shrunk.has(row))) return
     const rest = target - forPlain
-    const small = this.#smallBacklogs(pending, rules, Math.min(options.limits.backlogBytes, target / 2))
+    const small = this.#smallBacklogs(pending, this.#rules, Math.min(options.limits.backlogBytes, target / 2))
     const smallCost = costOf([...small])
     const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
-    shrink(
-      pending.filter((portion) => !small.has(portion)),
-      pendingCost - smallCost,
-      forLarge,
-    )
-    shrink([...small], smallCost, rest - forLarge)
+    const large = pending.filter((portion) => !small.has(portion))
+    yield* this.#shrink(large, pendingCost - smallCost, forLarge, cause)
+    yield* this.#shrink([...small], smallCost, rest - forLarge, cause)
   }
 
   /**
    * Evicts from these portions to reduce their total size from `cost` to `room`.
    * @returns the rows of the topics that lost messages
    */
-  #shrink(
+  *#shrink(
     portions: readonly Portion[],
     cost: number,
     room: number,
-    rules: Rules,
     cause: LossCause,
-  ): Set<TopicRow> {
+  ): Generator<void, Set<TopicRow>> {
+    const { floor, removals } = this
     const { topics } = this.needs.archive
     const budget = bytesIn(portions) * (room < cost ? room / cost : 1)
-    const [bytesGoal, usedGoal] = [topics.bytes - (bytesIn(portions) - budget), this.#used - (cost - room)]
-    const isDone = (): boolean => topics.bytes <= bytesGoal || this.#used <= usedGoal
+    let [bytesLeft, costLeft] = [bytesIn(portions) - budget, cost - room]
     const shrunk = new Set<TopicRow>()
-    for (const [{ row, bytes, newer }, share] of overShare(portions, budget).sort(
+    for (const [{ row, bytes, newer, total }, share] of overShare(portions, budget).sort(
       ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp,
     )) {
-      if (isDone() || this.removals.isSpent) break
-      const before = row.bytes
       // Evict a small topic entirely, since its cost is mostly overhead. Shortening every small topic would free
       // little, and give all readers a gap.
-      const evictsWhole = topics.filled > freeTopics && bytes === row.bytes && bytes < topicBytes
-      const shouldEvict = (chunk: Chunk): boolean | 'skip' => {
-        if (!evictsWhole && (row.bytes - newer <= share || isDone())) return false
-        return newer > 0 && rules.leasedIn(row.topic, this.removals.spanOf(chunk)).length > 0 ? 'skip' : true
-      }
-      this.removals.evict(row, rules, shouldEvict, cause)
-      if (row.bytes < before) shrunk.add(row)
+      const evictsWhole = topics.filled > freeTopics && bytes === total && bytes < topicBytes
+      let excess = evictsWhole ? bytes : Math.min(total - newer - share, bytesLeft, costLeft)
+      do {
+        if (removals.isSpent) yield
+        const hasPassed = cause === 'disk-low' && Math.min(floor.plainBytes, floor.allBytes) === Infinity
+        if (bytesLeft <= 0 || costLeft <= 0 || hasPassed) return shrunk
+        const [rules, before, usedBefore] = [this.#rules, row.bytes, this.#used]
+        const isLeased = (series: Series): boolean =>
+          rules.leasedIn(row.topic, removals.spanOf(series)).length > 0
+        const isExcess = (next: Series): boolean =>
+          before - row.bytes + next.bytes - next.bytes / next.count < excess
+        removals.evict(row, rules, isExcess, { spares: newer > 0 ? isLeased : undefined, cause })
+        if (row.bytes === before) break
+        shrunk.add(row)
+        excess -= before - row.bytes
+        bytesLeft -= before - row.bytes
+        costLeft -= usedBefore - this.#used
+      } while (removals.isSpent && excess > 0)
     }
     return shrunk
   }
@@ -238,8 +266,9 @@ export class Eviction {
     for (const row of this.needs.archive.topics.all.values()) {
       const { topic } = row
       const bytes = row.count === 0 ? 0 : this.#pendingBytes(row, rules)
-      if (bytes > 0) pending.push({ row, topic, bytes, newer: 0 })
-      if (row.bytes > bytes) plain.push({ row, topic, bytes: row.bytes - bytes, newer: bytes })
+      if (bytes > 0) pending.push({ row, topic, bytes, newer: 0, total: row.bytes })
+      if (row.bytes > bytes)
+        plain.push({ row, topic, bytes: row.bytes - bytes, newer: bytes, total: row.bytes })
     }
     return { plain, pending }
   }
@@ -252,12 +281,15 @@ export class Eviction {
     if (oldest === Infinity) return 0
     if (cursor < row.oldestIndex) return row.bytes
     let [bytes, walked] = [0, 0]
-    for (const chunk of this.needs.archive.store.ofTopic(row.topic, row.newestTimestamp, true)) {
-      const span = this.removals.spanOf(chunk)
-      const { index } = span
-      if (index > 0 && index <= oldest) break
+    for (const series of this.needs.archive.seriesOf(row.topic, 0, Infinity, true)) {
+      const span = this.removals.spanOf(series)
+      if (span.index > 0 && span.index <= oldest) break
       if (++walked > maxWalked) return row.bytes
-      if (index === 0 || index > cursor || rules.leasedIn(row.topic, span).length > 0) bytes += sizeOf(chunk)
+      const leased = new Set(rules.leasedIn(row.topic, span))
+      const isWhole = span.index === 0 || span.first > cursor
+      bytes += isWhole
+        ? series.bytes
+        : (partWhere(series, (index) => index > cursor || leased.has(index))?.bytes ?? 0)
     }
     return Math.min(bytes, row.bytes)
   }

@@ -6,7 +6,8 @@
 import { broadcastFilter, type Timestamp } from '@jwp/protocol'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import type { ArchiveParts } from '../archive-parts.js'
-import { sizeOf } from '../storage/chunks.js'
+import { maxRecordBytes } from '../segments/record.js'
+import { startOf, stretchOf, type Stretch } from '../segments/series.js'
 import { bytesIn } from './fair-shares.js'
 import { maxExactBytes } from './rules.js'
 import { merge, Selection, unbounded, type Found, type Query } from '../reading/scan.js'
@@ -62,7 +63,7 @@ export class PolicyEnds {
     const revision = `${commit.applied} ${archive.revision} ${archive.imports}`
     if (last !== undefined && (last.revision === revision || time.nowMs < last.untilMs)) return last.upTo
     this.#steps = 0
-    const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#byChunks(policy)
+    const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#bySizes(policy)
     const upTo = Math.max(last?.upTo ?? 0, found)
     const untilMs = time.nowMs + ((this.#steps - freeSteps) * this.#limited) / stepsPerMs
     this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, upTo, untilMs })
@@ -104,7 +105,7 @@ export class PolicyEnds {
     return 0
   }
 
-  #byChunks(policy: RetentionPolicy): Timestamp {
+  #bySizes(policy: RetentionPolicy): Timestamp {
     const { archive, log, logTopics, policies } = this.needs
     if (archive.topics.bytes + log.bytes <= policy.bytes) return 0
     const selection = this.#topicsOf(policy, (topic) => policies.purgedUpTo(topic || undefined))
@@ -118,7 +119,7 @@ export class PolicyEnds {
     if (excess.bytes <= 0) return 0
     let end = 0
     for (const found of merge(
-      rows.map((row) => this.#subtract(row, excess)),
+      rows.map((row) => this.#subtract(row, excess, rows.length * maxRecordBytes)),
       false,
     )) {
       if (excess.bytes <= 0) break
@@ -128,15 +129,32 @@ export class PolicyEnds {
   }
 
   /**
-   * Yields the last timestamp of each of the topic's chunks, oldest first. When the caller moves past a chunk, its size
-   * is subtracted from `excess`.
+   * Yields timestamps of the topic's messages, oldest first. When the caller moves past one, the size of the messages up
+   * to it is subtracted from `excess`.
+   * @param fineBytes above this excess the steps are long, since the boundary is still far in every topic
    */
-  *#subtract({ topic, oldestTimestamp }: TopicRow, excess: { bytes: number }): Generator<Found> {
+  *#subtract(
+    { topic, oldestTimestamp }: TopicRow,
+    excess: { bytes: number },
+    fineBytes: number,
+  ): Generator<Found> {
     yield { index: 0, timestamp: oldestTimestamp }
-    for (const chunk of this.needs.archive.store.ofTopic(topic, oldestTimestamp)) {
-      this.#steps++
-      yield { index: 0, timestamp: chunk.lastTimestamp }
-      excess.bytes -= sizeOf(chunk)
+    for (const series of this.needs.archive.seriesOf(topic)) {
+      const whole = { timestamp: series.lastTimestamp, count: 1, bytes: series.bytes }
+      const parts = excess.bytes > fineBytes + series.bytes ? [whole] : series.stretches
+      for (const part of parts) {
+        const singles = 'record' in part && part.bytes >= excess.bytes ? singlesOf(part) : [part]
+        for (const { timestamp, count, bytes } of singles) {
+          this.#steps++
+          yield { index: 0, timestamp: timestamp + count - 1 }
+          excess.bytes -= bytes
+        }
+      }
     }
   }
 }
+
+const singlesOf = (stretch: Stretch): Stretch[] =>
+  Array.from({ length: stretch.count }, (_, k) =>
+    stretchOf(stretch.record, startOf(stretch) + k, startOf(stretch) + k + 1),
+  )

@@ -1,20 +1,21 @@
 /** Takes messages out of the archive, and records that for readers and for the operator. */
-import type { LogIndex } from '@jwp/protocol'
+import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { LossCause } from '../../common/loss-ledger.js'
-import { DamagedChunk } from '../storage/archive.js'
+import { countUpTo, longestPrefix, partOf, type Series } from '../segments/series.js'
 import type { ArchiveParts } from '../archive-parts.js'
 import { countIn, lastOf, uniformSlices, type Slice } from '../storage/chunks.js'
 import { later } from '../loss/expiry-marks.js'
 import type { Interval } from '../storage/intervals.js'
 import { intervalsOf, type Loss, type TopicLoss } from '../loss/lost-topics.js'
 import type { Rules, Span } from './rules.js'
-import type { Chunk } from '../storage/store.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
-/** The most chunks to process per step, to keep turns short. Reading a chunk counts as `readCost` chunks. */
-const maxChunks = 4_096
+/** The most series to process per step, to keep turns short. Reading one counts as `readCost`. */
+const maxSeries = 2_048
 const readCost = 8
+/** This many stretches of a series cost about as much as the series itself. */
+const stretchesPerSeries = 32
 /**
  * The most topics that get their own record of lost messages. Beyond this, losses are recorded more coarsely: by ranges
  * of topic names, by policy and by durable filter.
@@ -33,6 +34,13 @@ interface RemovedCounts {
   readonly leased: number
 }
 
+interface EvictOptions {
+  /** Selects messages that stay, although newer ones may go. */
+  readonly spares?: ((series: Series) => boolean) | undefined
+  /** Given if the messages are evicted for lack of space. */
+  readonly cause?: LossCause
+}
+
 export const amountOf = (slices: readonly Slice[]): Amount => ({
   count: countIn(slices),
   index: slices.length === 0 ? 0 : lastOf(slices.at(-1)!),
@@ -41,72 +49,89 @@ export const amountOf = (slices: readonly Slice[]): Amount => ({
 export const intervalOf = (slice: Slice): Interval => [slice.index - 1, lastOf(slice)]
 
 export class Removals {
-  #chunksLeft = 0
+  #budget = 0
   /** The revision of the durable filters for which loss tracking was last started. */
   #trackedFor: number | undefined
 
   constructor(private readonly needs: ArchiveParts) {}
 
   get isSpent(): boolean {
-    return this.#chunksLeft <= 0
+    return this.#budget <= 0
   }
 
   beginStep(): void {
-    this.#chunksLeft = maxChunks
+    this.#budget = maxSeries
   }
 
-  /** Counts a chunk against the step's budget. */
-  spend(): void {
-    this.#chunksLeft--
-  }
-
-  /** The chunk's position in this log. The indexes are 0 if its messages are from the other side of a partition. */
-  spanOf({ batch, first, last, lastTimestamp: timestamp }: Chunk): Span {
-    const isOurs = this.needs.log.epochAt(first) === batch.epoch
+  /** The messages' position in this log. The indexes are 0 if they are from the other side of a partition. */
+  spanOf({ extent, first, last, lastTimestamp: timestamp }: Series): Span {
+    const isOurs = this.needs.log.epochAt(first) === extent.epoch
     return isOurs ? { first, index: last, timestamp } : { first: 0, index: 0, timestamp }
   }
 
-  /** Reads a chunk, or returns undefined if it is damaged. */
-  read(chunk: Chunk): readonly Slice[] | undefined {
-    this.#chunksLeft -= readCost
-    try {
-      const slices = this.needs.archive.read(chunk)
-      return slices.length === 0 ? undefined : slices
-    } catch (error) {
-      if (error instanceof DamagedChunk) return undefined
-      throw error
+  /** Reads a series, or returns undefined if any of it is damaged. */
+  read(series: Series): readonly Slice[] | undefined {
+    this.#budget -= readCost
+    const slices = this.needs.archive.read(series)
+    return countIn(slices) === series.count ? slices : undefined
+  }
+
+  /** The topic's messages after this timestamp, split at `Rules.boundariesIn`. Each series counts against the budget. */
+  *oldestFirst(topic: string, rules: Rules, after: Timestamp = 0): Generator<Series> {
+    const { archive, log } = this.needs
+    for (const series of archive.seriesOf(topic, after)) {
+      this.#budget -= 1 + series.stretches.length / stretchesPerSeries
+      const { epoch } = series.extent
+      const span = this.spanOf(series)
+      const boundaries = span.index > span.first ? rules.boundariesIn(topic, span) : []
+      if (span.index > 0 && log.epochAt(span.index) !== epoch)
+        boundaries.push(log.lineage.find(([its]) => its === epoch)![1])
+      let from = 0
+      for (const index of boundaries.sort((a, b) => a - b)) {
+        const to = countUpTo(series, 'index', index)
+        if (to > from) yield partOf(series, from, (from = to))
+      }
+      if (from < series.count) yield partOf(series, from)
     }
   }
 
   /**
-   * Removes the topic's oldest chunks while the condition holds. Call at most once per topic and write.
-   * @param cause given if the chunks are evicted for lack of space
+   * Removes the topic's oldest messages while the condition holds, and the step's budget lasts.
+   * @param shouldEvict is given the next messages. If it holds for some, it must hold for fewer of them too.
    */
   evict(
     row: TopicRow,
     rules: Rules,
-    shouldEvict: (chunk: Chunk) => boolean | 'skip',
-    cause?: LossCause,
+    shouldEvict: (next: Series) => boolean,
+    { spares, cause }: EvictOptions = {},
   ): void {
-    const { archive } = this.needs
     let isOldest = true
-    for (const chunk of archive.store.ofTopic(row.topic, 0)) {
-      const span = this.spanOf(chunk)
-      if (isOldest) [row.oldestIndex, row.oldestTimestamp] = [span.index, span.timestamp]
-      const verdict = !this.isSpent && shouldEvict(chunk)
-      if (verdict === false) return
-      if (verdict === 'skip') {
-        isOldest = false
+    const keep = (series: Series): void => {
+      if (isOldest)
+        [row.oldestIndex, row.oldestTimestamp] = [this.spanOf(series).first, series.firstTimestamp]
+      isOldest = false
+    }
+    let hasRemoved = false
+    for (const series of this.oldestFirst(row.topic, rules)) {
+      if (spares?.(series) === true) {
+        keep(series)
         continue
       }
-      this.spend()
-      const reliable = this.#reliableIn(chunk, row, span, rules)
-      const parts = rules.containsWindow([span.first, span.index])
-        ? this.read(chunk)?.map(intervalOf)
-        : undefined
-      archive.delete(chunk)
-      this.removed(row.topic, { ...span, parts }, chunk.count, reliable, rules, cause)
+      const count = this.isSpent && hasRemoved ? 0 : longestPrefix(series, shouldEvict)
+      if (count > 0) this.#remove(partOf(series, 0, count), row, rules, cause)
+      if (count < series.count) return keep(partOf(series, count))
+      hasRemoved = true
     }
+  }
+
+  #remove(series: Series, row: TopicRow, rules: Rules, cause: LossCause | undefined): void {
+    const span = this.spanOf(series)
+    const reliable = this.#reliableIn(series, row, span, rules)
+    const parts = rules.containsWindow([span.first, span.index])
+      ? series.stretches.map(({ index, count }): Interval => [index - 1, index + count - 1])
+      : undefined
+    this.needs.archive.remove(series)
+    this.removed(row.topic, { ...span, parts }, series.count, reliable, rules, cause)
   }
 
   /** Records that messages were removed. @param reliable those of them that an MQTT session would get */
@@ -193,15 +218,12 @@ export class Removals {
       this.#mark(topic, { index, timestamp, intervals: removedIn }, removedReliableIndex, rules)
   }
 
-  /**
-   * An upper bound of the chunk's messages that an MQTT session would get. The chunk is read only if a session depends
-   * on the answer.
-   */
-  #reliableIn(chunk: Chunk, row: TopicRow, { index }: Span, rules: Rules): Amount {
-    if (row.reliableUpTo < chunk.firstTimestamp) return amountOf([])
-    const isOpen = row.unreliableUpTo >= chunk.firstTimestamp && rules.cursorsOf(row.topic).reliable < index
-    const slices = isOpen ? this.read(chunk) : undefined
-    return slices === undefined ? { count: chunk.count, index } : amountOf(rules.reliableOf(slices))
+  /** An upper bound of the messages that an MQTT session would get. They are read only if a session depends on it. */
+  #reliableIn(series: Series, row: TopicRow, { index }: Span, rules: Rules): Amount {
+    if (row.reliableUpTo < series.firstTimestamp) return amountOf([])
+    const isOpen = row.unreliableUpTo >= series.firstTimestamp && rules.cursorsOf(row.topic).reliable < index
+    const slices = isOpen ? this.read(series) : undefined
+    return slices === undefined ? { count: series.count, index } : amountOf(rules.reliableOf(slices))
   }
 
   #mark(topic: string, message: Loss, reliableIndex: LogIndex, rules: Rules): void {

@@ -11,7 +11,7 @@ import type { Policies, RetentionPolicy } from '../../retention/policies.js'
 import { durableCursors, durableStart } from '../../durable/rows.js'
 import { firstWhere } from '../../common/first-where.js'
 import { lifetimeMsOf } from '../../common/lifetime.js'
-import { partsOf, type Slice } from '../storage/chunks.js'
+import { partsOf, type Reliability, type Slice } from '../storage/chunks.js'
 import type { Position } from '../loss/expiry-marks.js'
 import type { MessageAges } from '../storage/message-ages.js'
 import type { PendingFilters, Subscriber } from './pending-filters.js'
@@ -44,7 +44,7 @@ export function quotasOf(
 
 /**
  * A retention policy's byte limit is enforced exactly up to this size, by reading the messages. Larger limits are
- * enforced in whole chunks.
+ * enforced by the sizes in the indexes, which include each message's overhead.
  */
 export const maxExactBytes = 2_097_152
 
@@ -68,6 +68,11 @@ export type Kept = 'all' | 'some' | 'none'
  * `reliable` only those above QoS 0, and `leased` only a consumer group's unfinished jobs.
  */
 type Cursors = Record<'all' | 'reliable' | 'leased', LogIndex>
+
+interface Amounts {
+  readonly count: number
+  readonly bytes: number
+}
 
 interface Waiting extends Cursors {
   /** The log indexes of unfinished consumer group jobs, ascending. */
@@ -110,7 +115,7 @@ export class Rules {
     readonly durable: PendingFilters,
     users: Pick<PendingUsers, 'before'>,
     private readonly endOf: (policy: RetentionPolicy) => Timestamp,
-    readonly cutoffOf: (topic: string) => Timestamp,
+    private readonly cutoffOf: (topic: string) => Timestamp,
     private readonly upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
@@ -183,6 +188,19 @@ export class Rules {
     })
   }
 
+  /**
+   * The log indexes in this span after which its messages must be split, so that each part concerns the same
+   * subscribers: an unfinished job is then alone, and no part has both delivered and undelivered messages.
+   */
+  boundariesIn(topic: string, span: Span): LogIndex[] {
+    if (span.index <= this.#oldestCursor) return []
+    const { all, reliable } = this.cursorsOf(topic)
+    const jobs = this.leasedIn(topic, span).flatMap((job) => [job - 1, job])
+    return [all, reliable, ...jobs, ...(topic === '' ? this.#offlineBacklogs.flat() : [])]
+      .filter((index) => index >= span.first && index < span.index)
+      .sort((a, b) => a - b)
+  }
+
   /** Whether the backlog of an offline user has the first or the last of these messages. */
   isInOfflineBacklog({ first, index }: Span): boolean {
     return overlaps(this.#offlineBacklogs, first, first) || overlaps(this.#offlineBacklogs, index, index)
@@ -211,6 +229,12 @@ export class Rules {
   /** The messages that an offline MQTT session would get: those above QoS 0 whose TTL is not 0 and has not expired. */
   reliableOf(slices: readonly Slice[]): Slice[] {
     return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
+  }
+
+  reliabilityOf({ run }: Slice): Reliability {
+    const isFirst = this.#isReliable(run, 0)
+    for (let k = 1; k < run.count; k++) if (this.#isReliable(run, k) !== isFirst) return undefined
+    return isFirst ? 'reliable' : 'unreliable'
   }
 
   /** The index of the last message that an offline MQTT session would get, or 0 if there is none. */
@@ -244,12 +268,12 @@ export class Rules {
   }
 
   /** @param newer the totals of the topic's messages after the span */
-  keeps(topic: string, span: Span, newer: { readonly count: number; readonly bytes: number }): Kept {
+  keeps(topic: string, span: Span, newer: Amounts): Kept {
     if (this.isPurged(topic, span)) return 'none'
     const policy = this.needs.policies.of(topic || undefined)
     const isWithinShare = newer.bytes < this.shareBytes
     const isWithinLimit = policy === undefined ? isWithinShare : newer.count < policy.messages
-    if (isWithinLimit && !this.isExpired(topic, span)) return 'all'
+    if (isWithinLimit && !this.#isExpiredUnder(policy, topic, span)) return 'all'
     if (!this.#mayBePending(span)) return 'none'
     if (isWithinShare && overlaps(this.#userBacklogs, span.first, span.index)) return 'all'
     const { all, reliable, leased } = this.cursorsOf(topic)
@@ -258,19 +282,22 @@ export class Rules {
     return reliable < span.index || hasLease ? 'some' : 'none'
   }
 
+  /**
+   * A quick test for the usual case: the topic's policy keeps this message, and all later ones in the log.
+   * @param totalsOf gives a topic's totals in the log
+   */
+  keepsFrom(topic: string, message: Position, totalsOf: (topic: string) => Amounts): boolean {
+    const policy = this.needs.policies.of(topic || undefined)
+    const isWithinLimit =
+      policy === undefined
+        ? totalsOf(topic).bytes < this.shareBytes
+        : policy.messages === Infinity || totalsOf(topic).count < policy.messages
+    return isWithinLimit && !this.isPurged(topic, message) && !this.#isExpiredUnder(policy, topic, message)
+  }
+
   /** Whether a reader may still want this message, so that removing it must be recorded as a loss of its topic. */
   isMissed(topic: string, message: Position): boolean {
     return !this.isPurged(topic, message) && (!this.isExpired(topic, message) || this.#mayBePending(message))
-  }
-
-  /**
-   * The timestamp up to which the topic's messages can be removed for exceeding the policy's byte limit. The newest
-   * message over the limit is spared, since it marks the boundary. Returns 0 if there is no limit, or it is so large
-   * that only whole chunks are counted.
-   */
-  beyondBytes(topic: string): Timestamp {
-    const policy = this.needs.policies.of(topic || undefined)
-    return policy !== undefined && policy.bytes <= maxExactBytes ? Math.max(0, this.endOf(policy) - 1) : 0
   }
 
   /** Whether the topic's policy would keep this message, judging only by its age and the byte limit. */
@@ -282,8 +309,15 @@ export class Rules {
    * Whether the message is beyond its policy's age or byte limit, or the default retention if it has no policy, or had
    * expired under an earlier policy.
    */
-  isExpired(topic: string, { index, timestamp }: Position): boolean {
-    const policy = this.needs.policies.of(topic || undefined)
+  isExpired(topic: string, message: Position): boolean {
+    return this.#isExpiredUnder(this.needs.policies.of(topic || undefined), topic, message)
+  }
+
+  #isExpiredUnder(
+    policy: RetentionPolicy | undefined,
+    topic: string,
+    { index, timestamp }: Position,
+  ): boolean {
     if (policy === undefined && index <= this.old.oldUpTo && index > 0) return true
     if (timestamp <= this.cutoffOf(topic)) return true
     return (

@@ -1,50 +1,45 @@
 /**
- * Tracks damaged chunks in otherwise intact batches. A copy replaces whole batches, so such a batch counts as missing.
- * Until it is replaced, only readers of the damaged chunks lose messages.
+ * Remembers which topics a damaged range of the history had. The range counts as missing until it is copied again, but
+ * only readers of those topics lose messages.
  */
-import { within, without, type Range } from '../storage/ranges.js'
+import { union, within, without, type Range } from '../storage/ranges.js'
 import type { Selection } from '../reading/scan.js'
-import type { Chunk } from '../storage/store.js'
+import type { Damaged } from '../segments/segment.js'
 
 export interface DamageRow {
   readonly topic: string
-  /** The log range of the damaged chunk's messages. */
+  /** The log range of the damaged messages. */
   readonly range: Range
-  /** The parts of the chunk's batch that the archive covered before the damage. */
+  /** The missing ranges in which the messages of all topics without a row are intact. */
   readonly batch: readonly Range[]
 }
 
-/** Beyond this many damaged chunks, a further one makes its whole batch count as lost. */
+/** Beyond this many rows, a further damaged range concerns every reader. */
 const maxRows = 256
 
 export class Damage {
-  rows: readonly DamageRow[] = []
+  constructor(public rows: readonly DamageRow[] = []) {}
 
   /**
-   * Records a damaged chunk.
-   * @param covered the parts of the chunk's batch that the archive covers; empty if the batch was already found damaged
+   * Records damaged messages.
+   * @param coverage the ranges that were not known to be missing
    * @returns whether the damage affects messages that were not yet known to be missing
    */
-  add(chunk: Chunk, covered: readonly Range[]): boolean {
-    const { topic, first, last, firstTimestamp, lastTimestamp } = chunk
-    const { epoch } = chunk.batch
-    const range = {
-      epoch,
-      from: first - 1,
-      to: last,
-      fromTimestamp: firstTimestamp - 1,
-      toTimestamp: lastTimestamp,
-    }
-    const known = this.#rowsOf(chunk.batch)
-    const batch = covered.length > 0 ? covered : known[0]?.batch
-    if (batch === undefined) return false
-    if (covered.length === 0 && known.some((row) => row.range.to === last)) return false
-    if (this.rows.length < maxRows) this.rows = [...this.rows, { topic, range, batch }]
-    else this.forget(chunk.batch)
+  add({ range, topics }: Damaged, coverage: readonly Range[]): boolean {
+    const batch = [
+      ...within([range], coverage),
+      ...this.#rowsOf(range).flatMap((row) => within([range], row.batch)),
+    ]
+    const isKnown = (topic: string): boolean =>
+      this.rows.some((row) => row.topic === topic && without([range], [row.range]).length === 0)
+    const fresh = topics?.filter((topic) => !isKnown(topic))
+    if (batch.length === 0 || (fresh?.length === 0 && within([range], coverage).length === 0)) return false
+    if (fresh === undefined || this.rows.length + fresh.length > maxRows) this.forget(range)
+    else this.rows = [...this.rows, ...fresh.map((topic) => ({ topic, range, batch: union(batch) }))]
     return true
   }
 
-  /** Drops the records of the batches that overlap this range, so that their other chunks no longer count as intact. */
+  /** Drops the rows that overlap this range, so that the other topics there no longer count as intact. */
   forget(range: Pick<Range, 'epoch' | 'from' | 'to'>): void {
     const gone = this.#rowsOf(range)
     if (gone.length > 0) this.rows = this.rows.filter((row) => !gone.includes(row))

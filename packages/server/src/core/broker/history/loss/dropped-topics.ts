@@ -13,7 +13,7 @@ import { LostTopics } from './lost-topics.js'
 
 export interface DroppedTopicsNeeds {
   readonly log: Pick<LogView, 'base' | 'epochAt'>
-  readonly archive: Pick<Archive, 'forgotten' | 'skips' | 'store' | 'topics'>
+  readonly archive: Pick<Archive, 'forgotten' | 'seriesOf' | 'skips' | 'topics'>
   readonly droppedPublishers: Pick<DroppedPublishers, 'since'>
   readonly losses: Pick<Losses, 'holes'>
 }
@@ -92,16 +92,16 @@ function addSkipped(
   return true
 }
 
-/** Whether the topic's newest chunk up to this timestamp may have messages after the index. */
+/** Whether the topic's newest message up to this timestamp may lie after the index. */
 function storesAfter(
   { archive, log }: DroppedTopicsNeeds,
   topic: string,
   upTo: Timestamp,
   after: LogIndex,
 ): boolean {
-  // A chunk that was copied from another side of a partition has indexes of another log, and may hide one of ours.
-  for (const { first, last, batch } of archive.store.ofTopic(topic, upTo, true))
-    return last > after || log.epochAt(first) !== batch.epoch
+  // A message that was copied from another side of a partition has an index of another log, and may hide one of ours.
+  for (const { last, extent } of archive.seriesOf(topic, 0, upTo + 1, true))
+    return last > after || log.epochAt(last) !== extent.epoch
   return false
 }
 

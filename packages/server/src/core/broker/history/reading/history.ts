@@ -1,21 +1,13 @@
 /** Scans the archive and the log as one sequence, for `Reader`. */
-import {
-  isDeadLetterTopic,
-  ticksPerMs,
-  type Epoch,
-  type LogIndex,
-  type LogRun,
-  type Timestamp,
-} from '@jwp/protocol'
+import { isDeadLetterTopic, ticksPerMs, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../../acl/access-rules.js'
-import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
-import { DamagedChunk, type Archive } from '../storage/archive.js'
-import { decodeSlices, sizeOf } from '../storage/chunks.js'
+import { areMostOf, fewTopicsOf, indexFrom, scanEpoch, seriesOfEpoch } from './archive-scan.js'
+import { ScanInterrupted, type Archive } from '../storage/archive.js'
+import { partOf } from '../segments/series.js'
 import type { Interval } from '../storage/intervals.js'
 import { PolicyEnds } from '../eviction/policy-ends.js'
 import { rangesOf, within, without, type Range } from '../storage/ranges.js'
-import { clip, merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
-import type { Chunk } from '../storage/store.js'
+import { merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 import type { ArchiveParts } from '../archive-parts.js'
 import { CutoffFloors } from '../eviction/cutoff-floors.js'
@@ -181,16 +173,17 @@ export class History {
       afterIndex >= log.base ? [] : rangesOf(log.lineageUpTo(log.base), afterIndex, beforeIndex - 1)
     try {
       if (isBackward) yield* logTopics.scan(query)
+      const { layout } = archive
       const few = ranges.length === 0 ? [] : fewTopicsOf(archive, query)
-      const topics = !isBackward && areMostOf(archive, few) ? undefined : few
+      const topics = areMostOf(archive, few) ? undefined : few
       if (topics?.length !== 0)
         for (const range of isBackward ? ranges.reverse() : ranges)
-          yield* scanRange(archive, range, query, topics)
-      if (ranges.length > 0) archive.assertIntact()
+          yield* scanRange(archive, layout, range, query, topics)
+      if (ranges.length > 0) archive.assertUnchanged(layout)
       if (!isBackward) yield* logTopics.scan(query)
       yield isBackward ? { index: afterIndex, timestamp: 0 } : { index: beforeIndex, timestamp: Infinity }
     } catch (error) {
-      if (!(error instanceof DamagedChunk)) throw error
+      if (!(error instanceof ScanInterrupted)) throw error
     }
   }
 
@@ -200,15 +193,17 @@ export class History {
   *inTimeOrder(query: Query): Generator<Found> {
     const { log, archive, logTopics } = this.needs
     const { isBackward, afterTimestamp, beforeTimestamp } = query
-    const topics = fewTopicsOf(archive, query)
+    const { layout } = archive
+    const few = fewTopicsOf(archive, query)
+    const topics = areMostOf(archive, few) ? undefined : few
     const scanOf = function* (range: Range): Generator<Found> {
       yield { index: 0, timestamp: isBackward ? range.toTimestamp : range.fromTimestamp }
-      yield* scanRange(archive, range, query, topics)
+      yield* scanRange(archive, layout, range, query, topics)
     }
     const isInTime = (range: Range): boolean =>
       topics?.length !== 0 && range.toTimestamp > afterTimestamp && range.fromTimestamp < beforeTimestamp
     const dropped = rangesOf(log.lineage, 0, log.base)
-    // Scan the missing ranges too: a damaged batch counts as missing, but its other chunks are intact.
+    // Scan the missing ranges too: a damaged range counts as missing, but may have intact messages.
     const ours = [...within(archive.coverage, dropped), ...without(dropped, archive.coverage)].filter(
       isInTime,
     )
@@ -219,15 +214,15 @@ export class History {
       ...theirs.map((range) => this.#unique(scanOf(range), range, isBackward)),
     ]
     try {
-      archive.assertIntact()
+      archive.assertUnchanged(layout)
       yield* merge(scans, isBackward)
       yield { index: 0, timestamp: isBackward ? afterTimestamp : beforeTimestamp }
     } catch (error) {
-      if (!(error instanceof DamagedChunk)) throw error
+      if (!(error instanceof ScanInterrupted)) throw error
     }
   }
 
-  /** The number of selected messages after this index. Only partly selected chunks are read. */
+  /** The number of selected messages after this index. It reads only indexes. */
   countAfter(afterIndex: LogIndex, selection: Selection): number {
     const { archive, log, logTopics } = this.needs
     let count = logTopics.countAfter(afterIndex, selection)
@@ -238,26 +233,25 @@ export class History {
 
   /** Totals one topic's selected messages in the archive, within this range of the log. */
   archivedTotals(
-    { topic, newestTimestamp }: Pick<TopicRow, 'newestTimestamp' | 'topic'>,
-    [afterIndex, upTo]: Interval,
+    { topic, oldestTimestamp, newestTimestamp }: TopicRow,
+    [after, upTo]: Interval,
     selection: Selection,
-  ): { count: number; bytes: number; chunks: number } {
-    const { store } = this.needs.archive
-    const query = { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: upTo + 1 }
-    const totals = { count: 0, bytes: 0, chunks: 0 }
-    for (const chunk of store.ofTopic(topic, newestTimestamp, true)) {
-      totals.chunks++
-      if (!this.#isOurs(chunk.batch.epoch, chunk.last) || chunk.first > upTo) continue
-      const floor = selection.floorOf(topic)
-      if (chunk.last <= afterIndex || chunk.lastTimestamp <= floor) break
-      const isWhole = chunk.first > afterIndex && chunk.last <= upTo && chunk.firstTimestamp > floor
-      const content = isWhole ? 'whole' : store.read(chunk)
-      const count =
-        typeof content === 'string'
-          ? chunk.count
-          : decodeSlices(content).reduce((sum, slice) => sum + (clip(slice, query)?.run.count ?? 0), 0)
-      totals.count += count
-      totals.bytes += (sizeOf(chunk) * count) / chunk.count
+  ): { count: number; bytes: number; steps: number } {
+    const { archive, log } = this.needs
+    const totals = { count: 0, bytes: 0, steps: 1 }
+    const afterTimestamp = Math.max(selection.floorOf(topic), oldestTimestamp - 1)
+    for (const { epoch, from, to } of rangesOf(log.lineage, after, upTo)) {
+      const bounds = {
+        afterIndex: from,
+        beforeIndex: to + 1,
+        afterTimestamp,
+        beforeTimestamp: newestTimestamp + 1,
+      }
+      for (const { count, bytes } of seriesOfEpoch(archive, epoch, topic, bounds)) {
+        totals.count += count
+        totals.bytes += bytes
+        totals.steps++
+      }
     }
     return totals
   }
@@ -271,8 +265,8 @@ export class History {
   }
 
   /**
-   * A log index from which to read in order to get all stored messages from this timestamp on. It is exact within the
-   * log, but may be earlier than necessary within the archive.
+   * A log index from which to read in order to get all stored messages from this timestamp on. It precedes any range that
+   * is missing from the archive and may have such messages.
    */
   indexBefore(timestamp: Timestamp, end: LogIndex, holes: readonly Range[]): LogIndex {
     const { log, archive } = this.needs
@@ -285,15 +279,11 @@ export class History {
     }
     if (low > log.base || log.base === 0) return low
     const hole = holes.find(({ toTimestamp }) => toTimestamp >= timestamp)?.from ?? log.base
-    try {
-      for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
-        const batch = batchAt(archive.store, epoch, timestamp)
-        if (batch !== undefined && batch.from < to) return Math.min(hole, batch.from)
-      }
-    } catch (error) {
-      if (archive.store.isLost !== true) throw error
+    for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
+      const index = indexFrom(archive, epoch, timestamp) ?? Infinity
+      if (index <= to) return Math.min(hole, index - 1)
     }
-    return archive.store.isLost === true ? 0 : hole
+    return hole
   }
 
   /**
@@ -313,10 +303,6 @@ export class History {
         yield* isBackward ? parts.reverse() : parts
       }
     }
-  }
-
-  #isOurs(epoch: Epoch, index: LogIndex): boolean {
-    return this.needs.log.epochAt(index) === epoch
   }
 
   /** The newest timestamp that the topic's age limit or message count limit excludes. */
@@ -339,49 +325,33 @@ export class History {
     // message.
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
-    for (const chunk of archive.store.ofTopic(topic, 0)) {
-      if (!archive.topics.counts(chunk)) continue
-      excess += archive.trimmedFrom(chunk)
-      if (excess === 0) return removedBefore(chunk.firstTimestamp)
-      if (excess === chunk.count) return Math.max(expired, chunk.lastTimestamp)
-      if (excess > chunk.count) excess -= chunk.count
-      else return Math.max(expired, this.#timestampIn(chunk, excess))
+    for (const series of archive.seriesOf(topic)) {
+      if (excess === 0) return removedBefore(series.firstTimestamp)
+      if (excess <= series.count) return Math.max(expired, partOf(series, 0, excess).lastTimestamp)
+      excess -= series.count
     }
     return removedBefore(inLog === 0 ? Infinity : logTopics.timestampBehind(topic, inLog - 1))
-  }
-
-  /** The timestamp of the chunk's nth message, counting from 1. */
-  #timestampIn(chunk: Chunk, ordinal: number): Timestamp {
-    const content = this.needs.archive.store.read(chunk)
-    let left = ordinal
-    for (const { run } of typeof content === 'string' ? [] : decodeSlices(content)) {
-      if (left <= run.count) return run.firstTimestamp + left - 1
-      left -= run.count
-    }
-    return chunk.firstTimestamp - 1
   }
 }
 
 /**
- * Scans one archived range. It throws as soon as the store proves corrupt, since the next result might skip messages.
+ * Scans one archived range.
+ * @throws ScanInterrupted as soon as the next result might skip messages
  */
 function* scanRange(
   archive: Archive,
+  layout: number,
   range: Range,
   query: Query,
   topics: ReturnType<typeof fewTopicsOf>,
 ): Generator<Found> {
-  try {
-    for (const item of scanEpoch(archive, range.epoch, narrowed(query, range), topics)) {
-      archive.assertIntact()
-      yield item
-    }
-  } catch (error) {
-    // A corrupt store can make a scan fail with any error, so report the corruption instead if there is one.
-    archive.assertIntact()
-    throw error
+  archive.assertUnchanged(layout)
+  for (const item of scanEpoch(archive, range.epoch, narrowed(query, range), topics)) {
+    archive.assertUnchanged(layout)
+    yield item
+    archive.assertUnchanged(layout)
   }
-  archive.assertIntact()
+  archive.assertUnchanged(layout)
 }
 
 const narrowed = (query: Query, { from, to }: Range): Query => ({

@@ -1,5 +1,7 @@
 /** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
-import type { LogIndex, Timestamp } from '@jwp/protocol'
+import type { Timestamp } from '@jwp/protocol'
+import type { Bounds } from '../segments/extents.js'
+import type { Found } from '../segments/lookups.js'
 import { cut, type Slice } from '../storage/chunks.js'
 import { bloomKeysOf, type TopicBloomFilter } from '../storage/topic-bloom-filter.js'
 import { mayReadIn, type LostRange } from '../loss/lost-topics.js'
@@ -70,31 +72,13 @@ export class Selection {
   }
 }
 
-/** All bounds are exclusive. */
-export interface Query {
+export { unbounded } from '../segments/extents.js'
+export type { Found } from '../segments/lookups.js'
+
+export interface Query extends Bounds {
   readonly selection: Selection
   readonly isBackward: boolean
-  readonly afterIndex: LogIndex
-  readonly beforeIndex: LogIndex
-  readonly afterTimestamp: Timestamp
-  readonly beforeTimestamp: Timestamp
 }
-
-export const unbounded = {
-  afterIndex: 0,
-  beforeIndex: Infinity,
-  afterTimestamp: 0,
-  beforeTimestamp: Infinity,
-}
-
-/** A progress marker: the scan has no more results before this position, in scan order. */
-export interface Progress {
-  readonly index: LogIndex
-  readonly timestamp: Timestamp
-  readonly run?: undefined
-}
-
-export type Found = Slice | Progress
 
 /** Where a result begins, in scan order. */
 export function timestampOf(found: Found, isBackward = false): Timestamp {

@@ -1,53 +1,42 @@
-/** The messages that have left the log. Changes are staged here, and go to the store as one write. */
+/** The messages that have left the log, and the records of what is missing. Changes go to the store as one write. */
 import type { LogIndex, LossStatus, Timestamp } from '@jwp/protocol'
 import type { LogView } from '../../../replication/services.js'
-import { decodeSlices, type LooseChunk, type Slice } from './chunks.js'
-import { Damage, type DamageRow } from '../loss/damage.js'
-import { ExpiryMarks, type ExpiryMarkRows, type NamedLosses } from '../loss/expiry-marks.js'
-import { MessageAges, type AgeMark } from './message-ages.js'
-import { union, within, without, type Range } from './ranges.js'
-import { RecentBatches } from '../reading/recent-batches.js'
 import type { PolicyTable } from '../eviction/rules.js'
-import { Skips, type Skip, type SkipOrigin, type SkipTopics } from '../loss/skips.js'
-import type { Batch, Chunk, HistoryStore, HistoryWrite } from './store.js'
+import { Damage } from '../loss/damage.js'
+import { ExpiryMarks } from '../loss/expiry-marks.js'
+import { Skips } from '../loss/skips.js'
+import type { FileWrite, HistoryFiles } from '../segments/files.js'
+import { readStretches, seriesByTime } from '../segments/lookups.js'
+import type { ClassifiedSlice } from '../segments/record.js'
+import type { Source } from '../segments/segment.js'
+import { SegmentStore } from '../segments/segment-store.js'
+import type { Series } from '../segments/series.js'
+import { exportChunks, type HistoryCopy } from './chunk-export.js'
+import type { Slice } from './chunks.js'
+import { MessageAges } from './message-ages.js'
+import { union, within, without, type Range } from './ranges.js'
+import type { ArchiveState } from './state.js'
+import { StoreFiles } from './store-files.js'
 import { TopicRows } from './topic-rows.js'
 
-export interface ArchiveState {
-  readonly coverage: readonly Range[]
-  readonly skips: readonly Skip[]
-  readonly forgotten: ExpiryMarkRows
-  /** Loss positions by durable filter. Absent in state that older releases wrote. */
-  readonly tracked?: ExpiryMarkRows
-  readonly skipOrigins?: readonly SkipOrigin[]
-  readonly skipTopics?: readonly SkipTopics[]
-  readonly byName?: NamedLosses
-  readonly damage?: readonly DamageRow[]
-  /** The loss counts, stored so that operators still see them after a restart. */
-  readonly losses?: readonly LossStatus[]
-  readonly untracked: Timestamp
-  readonly ages: readonly AgeMark[]
-}
-
-/** Thrown when a scan meets a damaged chunk, whose range then counts as missing from the archive. */
-export class DamagedChunk extends Error {}
+/** Thrown when a scan has met damage, or its messages have moved. It must be opened again. */
+export class ScanInterrupted extends Error {}
 
 export class Archive {
-  readonly topics: TopicRows
+  readonly topics = new TopicRows()
   readonly forgotten: ExpiryMarks
   readonly ages = new MessageAges()
-  readonly damage = new Damage()
+  readonly damage: Damage
   readonly skips = new Skips()
+  store: SegmentStore
+  /** A lower bound of the time between the previous process's last write and the opening of the store. */
+  readonly downtimeMs: number
   /**
    * Up to this timestamp, messages that a policy should have kept may have been removed without a per-topic loss
    * record.
    */
-  untracked: Timestamp = 0
-  readonly recent = new RecentBatches()
-  #revision = 0
-  /**
-   * The write in progress removes messages that ACLs or bans rejected when a partition healed. Until it ends, the store
-   * still has them.
-   */
+  untracked: Timestamp
+  /** The write in progress removes messages that ACLs or bans rejected when a partition healed. */
   isScreening = false
   /** The pending or running write includes history copied from another server. */
   isImporting = false
@@ -56,46 +45,49 @@ export class Archive {
   /** The ranges found to be damaged since the server started. */
   damagedRanges: readonly Range[] = []
   /** The loss counts that were stored before the last restart. */
-  readonly earlierLosses: readonly LossStatus[] = []
+  readonly earlierLosses: readonly LossStatus[]
   /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
-  #coverage: readonly Range[] = []
-  #staged: { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } | undefined
+  #coverage: readonly Range[]
+  /** The ranges for the next write. Undefined if the coverage has not changed since the last. */
+  #staged: Range[] | undefined
   /** The ranges of the write in progress. */
   #writing: readonly Range[] | undefined
-  /** The write in progress changes existing history, rather than only appending. */
-  #isRewriting = false
-  /** How many messages the pending or running write removes from each chunk that it rewrites. */
-  readonly #trimmed = new Map<string, number>()
+  #changes = 0
+  #interruptions = 0
 
   constructor(
-    readonly store: HistoryStore,
+    readonly files: HistoryFiles,
     policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>,
-    private readonly onDamaged: (range: Range) => void = () => undefined,
+    private readonly warn: (info: string) => void = () => undefined,
   ) {
-    this.topics = new TopicRows(store.topics())
+    this.store = new SegmentStore(files, this.topics)
+    const { stored } = this.store
+    const state = stored?.state as ArchiveState | undefined
+    this.downtimeMs = stored === undefined ? 0 : files.downtimeSince(stored.moment)
     this.forgotten = new ExpiryMarks(policies)
-    const state = store.state() as ArchiveState | undefined
+    this.damage = new Damage(state?.damage)
+    this.#coverage = state?.coverage ?? []
+    this.untracked = state?.untracked ?? 0
+    this.earlierLosses = state?.losses ?? []
     if (state === undefined) return
-    this.#coverage = state.coverage
     this.skips.add(state.skips, state.skipOrigins, state.skipTopics)
-    this.untracked = state.untracked
-    this.earlierLosses = state.losses ?? []
-    this.damage.rows = state.damage ?? []
     this.forgotten.merge(state.forgotten, state.tracked, undefined, state.byName)
-    this.ages.add(state.ages, store.downtimeMs)
+    this.ages.add(state.ages, this.downtimeMs)
   }
 
-  /** Changes whenever the chunks or the coverage do, except by appending to the end. */
+  /** Changes whenever the messages or the coverage do, except by appending to the end. */
   get revision(): number {
-    return this.#revision
+    return this.#changes + this.layout
   }
 
-  set revision(next: number) {
-    this.#revision = next
-    this.recent.clear()
+  /** Changes when open scans may miss messages: these have moved, or have proved damaged. */
+  get layout(): number {
+    this.noteFindings()
+    return this.#interruptions + this.store.segments.extents.revision
   }
 
   get coverage(): readonly Range[] {
+    this.noteFindings()
     return this.#coverage
   }
 
@@ -110,13 +102,14 @@ export class Archive {
     return end
   }
 
-  /** Whether a write is in progress or the store is lost. No chunk may be added or deleted while this is true. */
+  /** Whether a write is in progress or the store is lost. No message may be added or removed while this is true. */
   get isWriting(): boolean {
-    return this.#writing !== undefined || this.store.isLost === true
+    return this.#writing !== undefined || this.#isLost
   }
 
   get hasChanged(): boolean {
-    return this.#staged !== undefined || this.topics.hasChanged
+    this.noteFindings()
+    return this.#staged !== undefined || this.topics.hasChanged || this.store.hasChanged
   }
 
   get state(): ArchiveState {
@@ -136,134 +129,117 @@ export class Archive {
     }
   }
 
+  /** Makes readers open their scans again. */
+  revise(): void {
+    this.#changes++
+  }
+
   /**
-   * Adds a range that the archive does not cover yet, replacing any chunks left over from damage.
-   * @param chunks the messages to keep
+   * Adds a range that the archive does not cover yet, replacing any messages left over from damage.
+   * @param slices the messages to keep, in log order
    */
-  add(range: Range, chunks: readonly LooseChunk[]): void {
-    const { epoch, from, to } = range
+  add(range: Range, slices: readonly ClassifiedSlice[], source: Source): void {
     this.damage.forget(range)
-    for (const chunk of this.store.ofEpoch(epoch, from + 1)) {
-      if (chunk.batch.from >= to) break
-      if (!this.#stage.ranges.some((other) => overlaps(chunk.batch, other))) this.delete(chunk)
+    this.store.segments.removeRange(range)
+    this.store.segments.add(slices, source)
+    ;(this.#staged ??= []).push(range)
+  }
+
+  remove({ topic, extent, stretches }: Series): void {
+    const { segments } = this.store
+    segments.remove(topic, segments.byId.get(extent.segment)!, stretches)
+    this.revise()
+  }
+
+  /** A topic's messages between two timestamps, which are exclusive. It includes those of other sides of a partition. */
+  seriesOf(
+    topic: string,
+    after: Timestamp = 0,
+    before: Timestamp = Infinity,
+    isBackward = false,
+  ): Iterable<Series> {
+    const row = this.topics.all.get(topic)
+    if (row === undefined || row.count === 0) return []
+    const bounds = [
+      Math.max(after, row.oldestTimestamp - 1),
+      Math.min(before, row.newestTimestamp + 1),
+    ] as const
+    return seriesByTime(this.store.segments, topic, bounds, isBackward)
+  }
+
+  /** Omits the messages that are damaged, whose range then counts as missing. */
+  read({ extent, stretches }: Pick<Series, 'extent' | 'stretches'>): Slice[] {
+    return readStretches(this.store.segments, extent, stretches)
+  }
+
+  /** @throws ScanInterrupted if a scan that began with this `layout` may have missed messages */
+  assertUnchanged(layout: number): void {
+    if (this.layout !== layout || this.#isLost) throw new ScanInterrupted()
+  }
+
+  /** Passes on the store's warnings, and marks the damage that it has found as missing, so that it is fetched again. */
+  noteFindings(): void {
+    const { damage, warnings } = this.store.segments
+    if (damage.length + warnings.length === 0) return
+    for (const info of warnings.splice(0)) this.warn(info)
+    for (const found of damage.splice(0)) {
+      if (!this.damage.add(found, this.#coverage)) continue
+      const { range } = found
+      this.#staged ??= []
+      this.#interruptions++
+      if (within([range], this.#coverage).length === 0) continue
+      this.#coverage = without(this.#coverage, [range])
+      this.damagedRanges = union(without(this.damagedRanges, this.#coverage), [range])
+      this.warn(`the history of log entries ${range.from + 1} to ${range.to} is damaged`)
     }
-    let [firstTimestamp, lastTimestamp] = [Infinity, 0]
-    for (const [chunk] of chunks) {
-      firstTimestamp = Math.min(firstTimestamp, chunk.firstTimestamp)
-      lastTimestamp = Math.max(lastTimestamp, chunk.lastTimestamp)
-    }
-    const batch: Batch = { epoch, from, to, firstTimestamp, lastTimestamp }
-    for (const [loose, content, reliability] of chunks) {
-      const chunk = { ...loose, batch }
-      this.#stage.add.push([chunk, content])
-      this.topics.added(chunk)
-      this.topics.classify(chunk, reliability)
-    }
-    this.#stage.ranges.push(range)
   }
 
-  delete(chunk: Chunk): void {
-    this.#stage.remove.push(chunk)
-    this.topics.deleted(chunk)
-  }
-
-  /** Replaces a chunk by some of its messages. */
-  rewrite(chunk: Chunk, [loose, content]: LooseChunk): void {
-    const rest = { ...loose, batch: chunk.batch }
-    this.delete(chunk)
-    this.#stage.add.push([rest, content])
-    this.topics.added(rest)
-    this.#trimmed.set(keyOf(chunk), chunk.count - rest.count)
-  }
-
-  /** How many of this chunk's messages `topics` no longer counts. The store lists them until the write ends. */
-  trimmedFrom(chunk: Chunk): number {
-    return this.#trimmed.size === 0 ? 0 : (this.#trimmed.get(keyOf(chunk)) ?? 0)
-  }
-
-  /**
-   * Reads a chunk's messages. Returns none if it was removed or is already known to be damaged.
-   * @throws DamagedChunk on newly discovered damage
-   */
-  read(chunk: Chunk): readonly Slice[] {
-    const content = this.readEncoded(chunk)
-    return content === undefined ? [] : decodeSlices(content)
-  }
-
-  /**
-   * Reads a chunk's bytes. Returns undefined if it was removed or is already known to be damaged.
-   * @throws DamagedChunk on newly discovered damage
-   */
-  readEncoded(chunk: Chunk): Uint8Array | undefined {
-    const content = this.store.read(chunk)
-    if (content === 'damaged' && this.damaged(chunk)) throw new DamagedChunk()
-    return typeof content === 'string' ? undefined : content
-  }
-
-  /**
-   * Marks the chunk's batch as missing, so that it is fetched again. @returns whether the damage is newly discovered
-   */
-  damaged(chunk: Chunk): boolean {
-    const { epoch, from, to, firstTimestamp, lastTimestamp } = chunk.batch
-    const range = { epoch, from, to, fromTimestamp: firstTimestamp - 1, toTimestamp: lastTimestamp }
-    const covered = within([range], this.#coverage)
-    if (!this.damage.add(chunk, covered)) return false
-    this.#staged ??= this.#stage
-    this.revision++
-    if (covered.length === 0) return true
-    this.#coverage = without(this.#coverage, [range])
-    this.damagedRanges = union(without(this.damagedRanges, this.#coverage), [range])
-    this.onDamaged(range)
-    return true
-  }
-
-  /** The store has been replaced by a repaired or an empty one. What it does not cover is fetched again. */
-  emptied(): void {
+  /** A program has replaced its `HistoryStore` by a repaired or an empty one. What that lacks is fetched again. */
+  reopen(): void {
+    if (this.files instanceof StoreFiles) this.files.load()
+    this.#interruptions = this.layout + 1
     this.topics.clear()
-    this.topics.load(this.store.topics())
-    this.#coverage = (this.store.state() as ArchiveState | undefined)?.coverage ?? []
+    this.store = new SegmentStore(this.files, this.topics)
+    this.#coverage = (this.store.stored?.state as ArchiveState | undefined)?.coverage ?? []
     this.damage.rows = []
     this.imports++
-    this.#staged = { add: [], remove: [], ranges: [] }
+    this.#staged = []
     this.#writing = undefined
-    this.#trimmed.clear()
-    this.revision++
   }
 
-  /** @throws DamagedChunk if the reads so far may have been incomplete */
-  assertIntact(): void {
-    if (this.store.isLost === true) throw new DamagedChunk()
+  /** The history as of now, including the write in progress. Undefined if it has no messages. */
+  copy(losses: readonly LossStatus[]): HistoryCopy | undefined {
+    if (this.topics.count === 0) return undefined
+    const coverage = union(this.coverage, this.#writing ?? [], this.#staged ?? [])
+    return exportChunks(this.store, this.topics.records(), { ...this.state, coverage, losses })
   }
 
   /** Begins a write, which `written` ends. */
-  takeWrite(losses: readonly LossStatus[] = []): HistoryWrite {
-    const { add, remove, ranges } = this.#stage
+  takeWrite(losses: readonly LossStatus[] = []): FileWrite {
+    const { state } = this
+    const ranges = (this.#writing = this.#staged ?? [])
     this.#staged = undefined
-    this.#writing = ranges
-    this.#isRewriting =
-      remove.length > 0 || ranges.some(({ from }) => this.#coverage.some(({ to }) => to > from))
-    if (this.#isRewriting) this.revision++
-    const state = { ...this.state, coverage: union(this.#coverage, ranges), losses }
-    return { remove, add, topics: this.topics.takeChanges(), state }
+    if (this.#fillsHole) this.revise()
+    return this.store.takeWrite({ ...state, coverage: union(state.coverage, ranges), losses })
   }
 
   written(): void {
+    if (this.#fillsHole) this.revise()
     if (this.#writing?.length) this.#coverage = union(this.#coverage, this.#writing)
-    // A scan that was opened during the write may have lost its place in the store.
-    if (this.#isRewriting) this.revision++
+    if (this.files instanceof StoreFiles) this.files.written()
+    this.store.written()
     this.#writing = undefined
-    this.#trimmed.clear()
     this.isScreening = false
     if (this.isImporting) this.imports++
     this.isImporting = false
   }
 
-  get #stage(): { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } {
-    return (this.#staged ??= { add: [], remove: [], ranges: [] })
+  /** The write in progress changes existing history, rather than only appending. */
+  get #fillsHole(): boolean {
+    return this.#writing?.some(({ from }) => this.#coverage.some(({ to }) => to > from)) === true
+  }
+
+  get #isLost(): boolean {
+    return this.files instanceof StoreFiles && this.files.store.isLost === true
   }
 }
-
-const keyOf = ({ batch, first, count, topic }: Chunk): string => `${batch.epoch} ${first} ${count} ${topic}`
-
-const overlaps = (batch: Batch, { epoch, from, to }: Range): boolean =>
-  batch.epoch === epoch && batch.from < to && from < batch.to

@@ -10,14 +10,9 @@ export interface Slice {
   readonly index: LogIndex
 }
 
-/**
- * Chunks are kept small, so that a request for a page of history reads little more than the messages that it returns.
- */
+/** A chunk is the unit in which servers and backups exchange history, and in which retention admits messages. */
 const maxChunkBytes = 32_768
 const headBytes = 12
-
-/** A chunk's size as counted against limits, including its index rows. */
-export const sizeOf = ({ length }: Pick<Chunk, 'length'>): number => length + 256
 
 export const lastOf = ({ run, index }: Slice): LogIndex => index + run.count - 1
 
@@ -136,11 +131,35 @@ export function inChunks(slices: readonly Slice[]): Map<string, Slice[][]> {
 /** Whether an MQTT session would get all of a chunk's messages, or none. Undefined: some, or unknown. */
 export type Reliability = 'reliable' | 'unreliable' | undefined
 
-/** A chunk (encoded messages of one topic) that has not been assigned to a batch of the archive yet. */
-export type LooseChunk = readonly [Omit<Chunk, 'batch'>, content: Uint8Array, reliability?: Reliability]
+/** A chunk (encoded messages of one topic) that has not been assigned to a batch yet. */
+export type LooseChunk = readonly [Omit<Chunk, 'batch'>, content: Uint8Array]
+
+/** Encodes messages of any topics, which must be in log order. The chunks are in the order of their first messages. */
+export const chunksOf = (slices: readonly Slice[]): LooseChunk[] =>
+  [...inChunks(slices).values()]
+    .flat()
+    .map(chunkOf)
+    .sort(([a], [b]) => a.first - b.first)
+
+/** Sorts slices by index. Returns undefined unless they are disjoint messages of one epoch, with rising timestamps. */
+export function inLogOrder(slices: readonly Slice[]): Slice[] | undefined {
+  const sorted = slices.toSorted((a, b) => a.index - b.index)
+  const isValid = ({ run, index }: Slice, k: number): boolean => {
+    const before = sorted[k - 1]
+    if (run.kind !== 'activity' || !Number.isSafeInteger(index) || index < 1) return false
+    if (before === undefined) return true
+    return (
+      run.epoch === before.run.epoch &&
+      index > lastOf(before) &&
+      run.firstTimestamp > before.run.lastTimestamp
+    )
+  }
+  return sorted.every(isValid) ? sorted : undefined
+}
 
 /** @param slices of one topic, in log order; at least one */
-export function chunkOf(slices: readonly Slice[], content = encodeSlices(slices)): LooseChunk {
+function chunkOf(slices: readonly Slice[]): LooseChunk {
+  const content = encodeSlices(slices)
   const [oldest, newest] = [slices[0]!, slices.at(-1)!]
   const chunk = {
     topic: oldest.run.topic ?? '',

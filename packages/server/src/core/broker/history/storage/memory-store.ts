@@ -1,4 +1,4 @@
-/** The history of a server without `--data`, and the simulator's disk. */
+/** A `HistoryStore` in memory, for programs that drive `ServerCore`. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import { firstWhere } from '../../common/first-where.js'
 import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from './store.js'

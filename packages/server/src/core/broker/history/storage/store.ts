@@ -1,8 +1,10 @@
 /**
- * The storage under the history, in memory or on disk. It holds immutable chunks under two indexes, and knows nothing of
- * policies. Reads are synchronous and small. Writes are atomic, and run one at a time.
+ * The history as chunks. Backups and format 1 keep it in this form. A program that drives `ServerCore` may also give it
+ * a `HistoryStore`, in memory or on disk, in which the core then keeps its files as opaque chunks (`store-files.ts`).
+ * Reads are synchronous and small. Writes are atomic, and run one at a time.
  */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
+import type { FileWrite } from '../segments/files.js'
 
 /** The entries (`from`, `to`] of one epoch, archived together. Batches of one epoch never overlap. */
 export interface Batch {
@@ -72,6 +74,9 @@ export interface HistoryStore {
   readonly downtimeMs: number
 }
 
+/** Only one write runs at a time. The shell answers with `history-stored`, `history-replaced` or `store-failed`. */
 export type HistoryEffect =
-  /** Only one write runs at a time. The shell answers with `history-stored`, `history-replaced` or `store-failed`. */
-  { readonly type: 'store-history'; readonly write: HistoryWrite }
+  /** For `disk.history`. */
+  | { readonly type: 'store-history'; readonly write: HistoryWrite }
+  /** For `disk.historyFiles`. */
+  | { readonly type: 'write-history'; readonly write: FileWrite }

@@ -2,22 +2,21 @@
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import { TopicTree } from '../../common/topic-tree.js'
-import { sizeOf, type Reliability } from './chunks.js'
+import type { TopicTable } from '../segments/segment-store.js'
+import type { Stretch } from '../segments/series.js'
+import type { Reliability } from './chunks.js'
 import { between, coarsened, inPairs, type Interval } from './intervals.js'
 import { intervalsOf, type Loss } from '../loss/lost-topics.js'
 import { TopicBloomFilter, bloomKeysOf } from './topic-bloom-filter.js'
 import type { Selection } from '../reading/scan.js'
-import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
+import type { HistoryWrite, TopicRecord } from './store.js'
 
 export interface TopicRow {
   /** Empty for broadcasts. */
   readonly topic: string
   count: number
   bytes: number
-  /**
-   * Lower bounds for the index and timestamp of the last message in the topic's oldest chunk. They let expiry check the
-   * topic without reading the store.
-   */
+  /** Lower bounds for the position of the topic's oldest message. They let expiry check it without a lookup. */
   oldestIndex: LogIndex
   oldestTimestamp: Timestamp
   newestTimestamp: Timestamp
@@ -29,34 +28,31 @@ export interface TopicRow {
   /** All removed messages up to `removedIndex` lie in these intervals. */
   removedIn: readonly Interval[]
   /**
-   * The end of the newest chunk that may hold messages that an offline MQTT session would get. `unreliableUpTo` is the
+   * An upper bound for the timestamps of the messages that an offline MQTT session would get. `unreliableUpTo` is the
    * same for all other messages.
    */
   reliableUpTo: Timestamp
   unreliableUpTo: Timestamp
   /**
-   * Totals of the topic's oldest chunks that were stripped down to the messages that MQTT sessions or unfinished
-   * consumer group jobs need. Kept only in memory.
+   * Totals of the topic's oldest messages, among which only those are left that MQTT sessions or unfinished consumer
+   * group jobs need. Kept only in memory.
    */
   readonly thinned: { upTo: Timestamp; count: number; bytes: number }
-  /**
-   * The topic's chunks need no trimming at this timestamp, since none has messages both before and after it. Kept only
-   * in memory.
-   */
-  trimmedUpTo: Timestamp
-  /** When the topic's policy may next trim a chunk. Not stored. */
-  nextCutMs: number
 }
 
 const maxRemovedIntervals = 16
+const notThinned = { upTo: 0, count: 0, bytes: 0 }
 const nowhere: readonly Interval[] = []
 
+const adopted = [
+  'removedIndex',
+  'removedTimestamp',
+  'removedReliableIndex',
+  'reliableUpTo',
+  'unreliableUpTo',
+] as const
 /** The layout of a `TopicRecord`. The number of `removedIn` intervals and their bounds follow. */
-const fields = [
-  ...(['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp'] as const),
-  ...(['removedIndex', 'removedTimestamp'] as const),
-  ...(['removedReliableIndex', 'reliableUpTo', 'unreliableUpTo'] as const),
-]
+const fields = ['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp', ...adopted] as const
 
 function recordOf(row: TopicRow): TopicRecord {
   const record = fields.map((field) => row[field])
@@ -65,12 +61,18 @@ function recordOf(row: TopicRow): TopicRecord {
   return record
 }
 
+/** The record with another count and size. */
+export const withTotals = (record: TopicRecord, totals: readonly [number, number] = [0, 0]): TopicRecord => [
+  ...totals,
+  ...record.slice(totals.length),
+]
+
 export function branchOf(topic: string): string {
   const end = topic.indexOf('/')
   return end === -1 ? topic : topic.slice(0, end)
 }
 
-export class TopicRows {
+export class TopicRows implements TopicTable {
   readonly all = new Map<string, TopicRow>()
   readonly withRemovals = new Set<TopicRow>()
   bytes = 0
@@ -85,10 +87,6 @@ export class TopicRows {
   /** A Bloom filter of the topics, built on demand. Removed topics stay in it until it is full. */
   #sketch: TopicBloomFilter | undefined
   readonly #changed = new Set<TopicRow>()
-
-  constructor(records: Iterable<readonly [string, TopicRecord]>) {
-    this.load(records)
-  }
 
   /** Loads the stored records into the table, which must be empty. */
   load(records: Iterable<readonly [string, TopicRecord]>): void {
@@ -109,6 +107,22 @@ export class TopicRows {
       this.count += row.count
       if (row.count > 0) this.#fill(row, 1)
     }
+  }
+
+  /** Takes over all but the totals and bounds from the records of a history whose messages have been imported. */
+  adopt(records: Iterable<readonly [string, TopicRecord]>): void {
+    const others = new TopicRows()
+    others.load(records)
+    for (const other of others.all.values()) {
+      const row = this.#edit(other.topic)
+      for (const field of adopted) row[field] = other[field]
+      row.removedIn = other.removedIn
+      if (row.removedTimestamp > 0) this.withRemovals.add(row)
+    }
+  }
+
+  records(): (readonly [string, TopicRecord])[] {
+    return Array.from(this.all.values(), (row) => [row.topic, recordOf(row)])
   }
 
   get hasChanged(): boolean {
@@ -134,38 +148,42 @@ export class TopicRows {
     return this.#sketch!.mayMatch(bloomKeysOf(filter))
   }
 
-  /**
-   * Whether the chunk still belongs to the history. An evicted chunk does not, although the disk store lists it until
-   * the next write ends.
-   */
-  counts({ topic, lastTimestamp }: Chunk): boolean {
-    const row = this.all.get(topic)
-    return row !== undefined && row.count > 0 && lastTimestamp >= row.oldestTimestamp
+  /** The store repeats this call after a restart, so the change need not be written. */
+  added(topic: string, { index, timestamp, count, bytes }: Stretch, reliability?: Reliability): void {
+    const row = this.all.get(topic) ?? this.#open(topic)
+    const last = timestamp + count - 1
+    if (row.count === 0) this.#fill(row, 1)
+    if (row.count === 0 || index < row.oldestIndex) row.oldestIndex = index
+    if (row.count === 0 || timestamp < row.oldestTimestamp) row.oldestTimestamp = timestamp
+    row.newestTimestamp = Math.max(row.newestTimestamp, last)
+    if (reliability !== 'unreliable') row.reliableUpTo = Math.max(row.reliableUpTo, last)
+    if (reliability !== 'reliable') row.unreliableUpTo = Math.max(row.unreliableUpTo, last)
+    if (timestamp <= row.thinned.upTo) Object.assign(row.thinned, notThinned)
+    this.#count(row, count, bytes)
   }
 
-  added(chunk: Chunk): void {
-    const row = this.#edit(chunk.topic)
-    const isFirst = row.count === 0
-    row.oldestIndex = Math.min(chunk.last, isFirst ? Infinity : row.oldestIndex)
-    row.oldestTimestamp = Math.min(chunk.lastTimestamp, isFirst ? Infinity : row.oldestTimestamp)
-    row.newestTimestamp = Math.max(row.newestTimestamp, chunk.lastTimestamp)
-    this.#count(row, chunk, 1)
-  }
-
-  /**
-   * Records whether the chunk has messages that an offline MQTT session would get. Call after `added`, unless the chunk
-   * replaces another.
-   */
-  classify({ topic, firstTimestamp, lastTimestamp }: Chunk, reliability: Reliability): void {
+  removed(topic: string, { timestamp, count, bytes }: Stretch): void {
     const row = this.#edit(topic)
-    if (reliability !== 'unreliable') row.reliableUpTo = Math.max(row.reliableUpTo, lastTimestamp)
-    if (reliability !== 'reliable') row.unreliableUpTo = Math.max(row.unreliableUpTo, lastTimestamp)
-    if (firstTimestamp <= row.trimmedUpTo) row.trimmedUpTo = 0
-    if (firstTimestamp <= row.thinned.upTo) Object.assign(row.thinned, { upTo: 0, count: 0, bytes: 0 })
+    const { thinned } = row
+    const part = Math.min(count, thinned.upTo + 1 - timestamp)
+    if (part > 0) {
+      thinned.count = Math.max(0, thinned.count - part)
+      thinned.bytes = thinned.count === 0 ? 0 : thinned.bytes - Math.round((bytes * part) / count)
+    }
+    this.#count(row, -count, -bytes)
+    if (row.count === 0) this.#fill(row, -1)
   }
 
-  deleted(chunk: Chunk): void {
-    this.#count(this.#edit(chunk.topic), chunk, -1)
+  resized(topic: string, bytes: number): void {
+    this.#count(this.#edit(topic), 0, bytes)
+  }
+
+  reset(): void {
+    for (const row of this.all.values()) {
+      if (row.count > 0) this.#fill(row, -1)
+      this.#count(this.#edit(row.topic), -row.count, -row.bytes)
+      Object.assign(row.thinned, notThinned)
+    }
   }
 
   /**
@@ -225,13 +243,11 @@ export class TopicRows {
     return changes
   }
 
-  #count(row: TopicRow, chunk: Chunk, sign: 1 | -1): void {
-    if (row.count === 0) this.#fill(row, 1)
-    for (const totals of chunk.lastTimestamp <= row.thinned.upTo ? [row, this, row.thinned] : [row, this]) {
-      totals.count += sign * chunk.count
-      totals.bytes += sign * sizeOf(chunk)
-    }
-    if (row.count === 0) this.#fill(row, -1)
+  #count(row: TopicRow, count: number, bytes: number): void {
+    row.count += count
+    row.bytes += bytes
+    this.count += count
+    this.bytes += bytes
   }
 
   #fill({ topic }: TopicRow, more: 1 | -1): void {
@@ -263,8 +279,6 @@ export class TopicRows {
       reliableUpTo: 0,
       unreliableUpTo: 0,
       thinned: { upTo: 0, count: 0, bytes: 0 },
-      trimmedUpTo: 0,
-      nextCutMs: 0,
     }
     this.all.set(topic, row)
     if (topic !== '') this.#tree.set(topic, row)

@@ -181,8 +181,8 @@ function* countInArchive(needs: Counting, tally: Tally, base: LogIndex, allowedO
         tally.isUpperBound ||= row.count > 0
         break
       }
-      const { count, chunks } = history.archivedTotals(row, [after, Math.min(upTo, base)], selection)
-      needs.budget.reads -= chunks
+      const { count, steps } = history.archivedTotals(row, [after, Math.min(upTo, base)], selection)
+      needs.budget.reads -= steps
       tally.count += count
       tally.isUpperBound ||= mayHaveUnwanted && count > 0
     }

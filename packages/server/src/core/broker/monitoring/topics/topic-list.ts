@@ -202,7 +202,7 @@ function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string,
     const row = archive.topics.all.get(name)
     const counted = row && reads > 0 ? history.archivedTotals(row, [0, base], selection) : undefined
     const { count = 0, bytes = 0 } = counted ?? row ?? {}
-    reads -= counted?.chunks ?? 0
+    reads -= counted?.steps ?? 0
     all.set(name, { count, bytes, floor: selection.floorOf(name), last: 0 })
     yield
   }

@@ -5,10 +5,10 @@
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LmdbPages } from '../lmdb-pages.js'
-import { DamagedData } from '../record.js'
-import { ChunkIndex, segmentRow, type SegmentSize } from './chunk-index.js'
-import { emptySegment, isFullExtent } from './chunk-writer.js'
+import { LmdbPages } from '../../lmdb-pages.js'
+import { DamagedData } from '../../record.js'
+import { segmentName } from '../folders.js'
+import { ChunkIndex, emptySegment, isFullExtent, segmentRow, type SegmentSize } from './chunk-index.js'
 import { markerFiles } from './index-check.js'
 import { newestDirectory } from './index-directory.js'
 import { IndexTables, type RowChange } from './index-tables.js'
@@ -21,7 +21,6 @@ import {
   type StoredChunk,
 } from './rows.js'
 import { Salvage } from './salvage.js'
-import { SegmentFiles } from './segment-files.js'
 
 const rowsAtOnce = 4_096
 
@@ -77,7 +76,7 @@ async function rebuild(salvage: Salvage, folder: string, draft: string): Promise
             return ['extents', idKey(segment, offset), Buffer.concat([row, Buffer.from(topic)])]
           }),
         )
-    return (await indexChunks(tables, new SegmentFiles(folder, false))) === sources.count
+    return (await indexChunks(tables, folder)) === sources.count
   } catch (error) {
     if (error instanceof DamagedData) return false
     throw error
@@ -87,7 +86,7 @@ async function rebuild(salvage: Salvage, folder: string, draft: string): Promise
 }
 
 /** @returns the number of chunks */
-async function indexChunks(tables: IndexTables, files: SegmentFiles): Promise<number> {
+async function indexChunks(tables: IndexTables, folder: string): Promise<number> {
   const index = new ChunkIndex(tables)
   const sizes = new Map<number, SegmentSize>()
   let [changes, extent, count] = [[] as RowChange[], [] as StoredChunk[], 0]
@@ -104,7 +103,7 @@ async function indexChunks(tables: IndexTables, files: SegmentFiles): Promise<nu
     count++
     const size = sizes.get(segment) ?? {
       ...emptySegment,
-      length: statSync(files.pathOf(segment), { throwIfNoEntry: false })?.size ?? 0,
+      length: statSync(join(folder, segmentName(segment)), { throwIfNoEntry: false })?.size ?? 0,
     }
     sizes.set(segment, {
       ...size,

@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib'
 import type { Epoch } from '@jwp/protocol'
 import type { Chunk } from '@jwp/server/core'
-import { DamagedData } from '../record.js'
+import { DamagedData } from '../../record.js'
 
 export interface Location {
   readonly segment: number
@@ -15,7 +15,6 @@ export interface StoredChunk extends Location {
   readonly checksum: number
 }
 
-export const maxId = 0xffff_ffff
 export const chunkRowBytes = 88
 
 /** Non-negative doubles sort bytewise in big-endian order. */
@@ -110,9 +109,4 @@ export function decodeChunk(row: Buffer, topic: string, epochOf: (id: number) =>
     offset: row.readUInt32LE(80),
     checksum: row.readUInt32LE(84),
   }
-}
-
-/** Splits concatenated topic keys. */
-export function* topicKeysIn(keys: Buffer): Generator<Buffer> {
-  for (let at = 0; at < keys.length;) yield keys.subarray(at, (at += keys.readUInt16BE(at) + 14))
 }

@@ -1,29 +1,18 @@
-/**
- * An archived batch stores each topic's messages in separate chunks. A series of short reads from one batch must list
- * its chunks only once, and read each chunk at most twice.
- */
+/** Scans of many topics read the history in log order, and a series of short ones reads each page once. */
 import { asEpoch, asPublisherId, LogRun } from '@jwp/protocol'
-import { MemoryHistoryStore } from '@jwp/server/core'
+import { MemoryFiles } from '@jwp/server/core/internal'
 import test from 'ava'
 import { scanEpoch } from '#dist/core/broker/history/reading/archive-scan.js'
 import { Archive } from '#dist/core/broker/history/storage/archive.js'
-import { chunkOf, inChunks } from '#dist/core/broker/history/storage/chunks.js'
 import { Selection, unbounded } from '#dist/core/broker/history/reading/scan.js'
 
 const epoch = asEpoch('1.r')
 const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, k) => from + k)
 
-class CountingStore extends MemoryHistoryStore {
-  looked = 0;
+class CountingStore extends MemoryFiles {
+  looked = 0
 
-  override *ofEpoch(...query: Parameters<MemoryHistoryStore['ofEpoch']>) {
-    for (const chunk of super.ofEpoch(...query)) {
-      this.looked++
-      yield chunk
-    }
-  }
-
-  override read(...query: Parameters<MemoryHistoryStore['read']>) {
+  override read(...query: Parameters<MemoryFiles['read']>) {
     this.looked++
     return super.read(...query)
   }
@@ -44,8 +33,11 @@ function archiveOf(topicOf: (index: number) => number) {
       } as const
       return { index, run: LogRun.of({ ...entry, body: new Uint8Array(1), topic: `jobs/${topicOf(index)}` }) }
     })
-    const chunks = [...inChunks(slices).values()].flat().map((each) => chunkOf(each))
-    archive.add({ epoch, from, to: from + 1_000, fromTimestamp: from, toTimestamp: from + 1_000 }, chunks)
+    archive.add(
+      { epoch, from, to: from + 1_000, fromTimestamp: from, toTimestamp: from + 1_000 },
+      slices,
+      'log',
+    )
   }
   const write = (): void => {
     store.write(archive.takeWrite())
@@ -80,15 +72,15 @@ for (const [title, topicOf] of [
       all.flatMap((index) => read({ afterIndex: index - 1 }, 1)),
       all,
     )
-    t.true(store.looked < 10 * all.length, String(store.looked))
+    t.true(store.looked < 10, String(store.looked))
     t.deepEqual(read({}, Infinity), all)
     t.deepEqual(read({ beforeIndex: 1_500 }, Infinity, true), numbers(1, 1_499).reverse())
   })
 
-test('a chunk that was removed from the archive is not served from the cache of recently read batches', (t) => {
-  const { store, archive, read, write } = archiveOf((index) => index)
+test('a message that was removed from the archive is not served from the cache of recently read pages', (t) => {
+  const { archive, read, write } = archiveOf((index) => index)
   for (let visit = 0; visit < 3; visit++) t.deepEqual(read({}, 3), [1, 2, 3])
-  for (const chunk of store.ofTopic('jobs/2', 0)) archive.delete(chunk)
+  for (const series of archive.seriesOf('jobs/2')) archive.remove(series)
   write()
   t.deepEqual(read({}, 3), [1, 3, 4])
 })

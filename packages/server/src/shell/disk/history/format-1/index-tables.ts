@@ -1,7 +1,7 @@
 /** The LMDB tables of the history index, with checksummed rows. */
 import type { Database, RootDatabase, Transaction } from 'lmdb'
-import { openEnvironment, reasonOf, type TablesOptions } from '../environment.js'
-import { DamagedData } from '../record.js'
+import { openEnvironment, reasonOf, type TablesOptions } from '../../environment.js'
+import { DamagedData } from '../../record.js'
 import { nameKey, seal, unseal } from './rows.js'
 
 export const tableNames = [
@@ -46,9 +46,6 @@ const maxPageRows = 32
 export class IndexTables {
   readonly root: RootDatabase
   readonly tables: Readonly<Record<TableName, Database<Buffer, Buffer>>>
-  /** Called with the error of a failed read, before it is thrown. */
-  onDamage: (error: Error) => void = () => undefined
-
   /** The read transaction, if this object is a snapshot. */
   readonly #at: { readonly transaction?: Transaction }
   #isReleased = false
@@ -116,14 +113,6 @@ export class IndexTables {
     return own !== undefined && spare?.equals(own) === true
   }
 
-  async updateSpare(): Promise<void> {
-    if (this.isSpareCurrent) return
-    await this.commit([
-      ...Array.from(this.rows('spare'), ([key]): RowChange => ['spare', key]),
-      ...sparedTables.flatMap((table) => Array.from(this.rows(table), (row): RowChange => [table, ...row])),
-    ])
-  }
-
   /** One transaction, which LMDB's own thread applies. */
   async commit(own: readonly RowChange[]): Promise<void> {
     const changes = [...own]
@@ -181,11 +170,6 @@ export class IndexTables {
 
   #reading<Result>(read: () => Result): Result {
     if (this.#isReleased) throw new Error('the snapshot was released')
-    try {
-      return read()
-    } catch (error) {
-      this.onDamage(error as Error)
-      throw error
-    }
+    return read()
   }
 }

@@ -1,0 +1,94 @@
+/** Decides which of the messages that leave the log enter the archive, and records the others as removed. */
+import { entryOverheadBytes } from '../../../replication/services.js'
+import type { LossCause } from '../../common/loss-ledger.js'
+import type { ArchiveParts } from '../archive-parts.js'
+import type { ClassifiedSlice } from '../segments/record.js'
+import { countIn, inChunks, lastOf, slicesAfter, type Slice } from '../storage/chunks.js'
+import type { Eviction } from './eviction.js'
+import { amountOf, intervalOf, type Removals } from './removals.js'
+import type { Rules, Span } from './rules.js'
+
+type Totals = { count: number; bytes: number }
+type WhyNot = (topic: string, isReliable: boolean) => LossCause | undefined
+
+/** An instance serves one write, whose messages it must be given in log order. */
+export class Admission {
+  /** By topic, the totals of the log's messages that follow those judged so far. */
+  readonly #newer = new Map<string, Totals>()
+
+  constructor(
+    private readonly needs: ArchiveParts,
+    private readonly rules: Rules,
+    private readonly eviction: Pick<Eviction, 'admission' | 'hasAnySpace' | 'room'>,
+    private readonly removals: Removals,
+  ) {}
+
+  /**
+   * Most messages are simply kept. The others are judged in chunks by topic; in each topic, they are the oldest.
+   * @returns the messages to keep, in log order
+   */
+  keep(slices: readonly Slice[]): ClassifiedSlice[] {
+    const { archive, logTopics } = this.needs
+    const { rules, eviction } = this
+    const { hasAnySpace } = eviction
+    const totalsOf = (topic: string): Totals => logTopics.totalsOf(topic)
+    const [kept, doubtful]: [ClassifiedSlice[], Slice[]] = [[], []]
+    for (const slice of this.removals.withoutFlood(slices, rules, eviction.room())) {
+      const { run, index } = slice
+      const topic = run.topic ?? ''
+      const isAdmitted = hasAnySpace && (archive.topics.all.get(topic)?.count ?? 0) > 0
+      if (isAdmitted && rules.keepsFrom(topic, { index, timestamp: run.firstTimestamp }, totalsOf))
+        kept.push({ run, index, reliability: rules.reliabilityOf(slice) })
+      else doubtful.push(slice)
+    }
+    if (doubtful.length === 0) return kept
+    const whyNot = eviction.admission(rules)
+    for (const [topic, chunks] of inChunks(doubtful))
+      for (const chunk of chunks)
+        for (const slice of this.#keepOf(topic, chunk, whyNot))
+          kept.push({ run: slice.run, index: slice.index, reliability: rules.reliabilityOf(slice) })
+    return kept.sort((a, b) => a.index - b.index)
+  }
+
+  #keepOf(topic: string, whole: readonly Slice[], whyNot: WhyNot): readonly Slice[] {
+    const { rules, removals } = this
+    const newer = this.#pass(topic, whole)
+    const purgedUpTo = this.needs.policies.purgedUpTo(topic || undefined)
+    const slices = purgedUpTo < whole[0]!.run.firstTimestamp ? whole : slicesAfter(whole, purgedUpTo)
+    const last = slices.at(-1)
+    if (last === undefined) return []
+    const [first, index] = [slices[0]!.index, lastOf(last)]
+    const parts = rules.containsWindow([first, index]) ? slices.map(intervalOf) : undefined
+    const span: Span = { first, index, timestamp: last.run.lastTimestamp, parts }
+    const count = countIn(slices)
+    const keeps = rules.keeps(topic, span, newer)
+    // Counting the messages above QoS 0 means reading every message. If all are being dropped and no MQTT session is
+    // waiting for them, use the total as an upper bound instead.
+    const some =
+      keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
+        ? { count, index: rules.lastReliableOf(slices) }
+        : amountOf(rules.reliableOf(slices))
+    const kept = keeps === 'some' ? rules.wantedOf(topic, span, slices) : keeps === 'all' ? slices : []
+    const cause = kept.length === 0 ? undefined : whyNot(topic, some.count > 0)
+    if (keeps === 'none' || cause !== undefined) {
+      removals.removed(topic, span, count, some, rules, cause)
+      return []
+    }
+    if (countIn(kept) < count) removals.thinned(topic, span, count - countIn(kept), rules)
+    return kept
+  }
+
+  /** @returns the totals of the topic's messages in the log after these */
+  #pass(topic: string, slices: readonly Slice[]): Totals {
+    let newer = this.#newer.get(topic)
+    if (newer === undefined) {
+      const { count, bytes } = this.needs.logTopics.totalsOf(topic)
+      this.#newer.set(topic, (newer = { count, bytes }))
+    }
+    for (const { run } of slices) {
+      newer.count -= run.count
+      newer.bytes -= run.byteLength + run.count * entryOverheadBytes
+    }
+    return newer
+  }
+}

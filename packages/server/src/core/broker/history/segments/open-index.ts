@@ -1,0 +1,100 @@
+/** A segment's index while it is in memory: as long as the segment grows, and until its index file is written. */
+import { firstWhere } from '../../common/first-where.js'
+import type { Posting } from './record.js'
+
+/** Both kinds of index. One that reads a file throws `MalformedBytes` if that is damaged. */
+export interface SegmentIndex {
+  /** The pages in file order, as rows of `postingFields` numbers. A page is a range of records that is read at once. */
+  readonly pages: ArrayLike<number>
+  /** False if the segment certainly has no message of this topic. It reads nothing after the first call. */
+  mayHave(topic: string): boolean
+  /** The topic's first or last few records with ordinals in [`from`, `to`), in file order. Empty only if it has none. */
+  postings(topic: string, from: number, to: number, isBackward: boolean): Posting[]
+  all(): Iterable<readonly [topic: string, readonly Posting[]]>
+}
+
+export const postingFields = 6
+/** The most records that one lookup returns. */
+export const groupSize = 64
+const pageBytes = 65_536
+
+/** Row `k` of a table of records or pages. A page's count is that of its messages, and its position that of the first. */
+export function postingAt(rows: ArrayLike<number>, k: number): Posting {
+  const at = k * postingFields
+  return {
+    ordinal: rows[at]!,
+    count: rows[at + 1]!,
+    offset: rows[at + 2]!,
+    length: rows[at + 3]!,
+    index: rows[at + 4]!,
+    timestamp: rows[at + 5]!,
+  }
+}
+
+export class OpenIndex implements SegmentIndex {
+  readonly pages: number[] = []
+  /** Each topic's newest record. The records of a topic are linked, so that a topic costs no object. */
+  readonly #newest = new Map<string, number>()
+  readonly #previous: number[] = []
+  readonly #records: number[] = []
+  /** The result of the last call of `recordsOf`, which a scan of one topic repeats. */
+  #last: number[] = []
+
+  get records(): number {
+    return this.#previous.length
+  }
+
+  get topics(): ReadonlyMap<string, unknown> {
+    return this.#newest
+  }
+
+  /** @param continues whether the record follows the previous one in the log, so that they may share a page */
+  add(
+    topic: string,
+    { ordinal, count, offset, length, index, timestamp }: Posting,
+    continues: boolean,
+  ): void {
+    const { pages } = this
+    this.#newest.set(topic, this.#previous.push(this.#newest.get(topic) ?? -1) - 1)
+    this.#records.push(ordinal, count, offset, length, index, timestamp)
+    const last = pages.length - postingFields
+    if (
+      continues &&
+      last >= 0 &&
+      pages[last + 3]! < pageBytes &&
+      pages[last + 2]! + pages[last + 3]! === offset
+    ) {
+      pages[last + 1]! += count
+      pages[last + 3]! += length
+    } else pages.push(ordinal, count, offset, length, index, timestamp)
+  }
+
+  mayHave(topic: string): boolean {
+    return this.#newest.has(topic)
+  }
+
+  postings(topic: string, from: number, to: number, isBackward: boolean): Posting[] {
+    const rows = this.recordsOf(topic)
+    const low = firstWhere(rows, (row) => this.#records[row * postingFields]! >= from)
+    const high = firstWhere(rows, (row) => this.#records[row * postingFields]! >= to)
+    const start = isBackward ? Math.max(low, high - groupSize) : low
+    return this.postingsAt(rows.slice(start, Math.min(high, start + groupSize)))
+  }
+
+  /** The numbers of the topic's records, in file order. */
+  recordsOf(topic: string): readonly number[] {
+    const newest = this.#newest.get(topic) ?? -1
+    if (this.#last.at(-1) === newest) return this.#last
+    const rows: number[] = []
+    for (let row = newest; row >= 0; row = this.#previous[row]!) rows.push(row)
+    return (this.#last = rows.reverse())
+  }
+
+  postingsAt(rows: readonly number[]): Posting[] {
+    return rows.map((row) => postingAt(this.#records, row))
+  }
+
+  *all(): Generator<readonly [string, Posting[]]> {
+    for (const topic of this.#newest.keys()) yield [topic, this.postingsAt(this.recordsOf(topic))]
+  }
+}

@@ -1,0 +1,35 @@
+/** What the history stores besides its messages and topics. Backups and format 1 hold the same object. */
+import type { LossStatus, Timestamp } from '@jwp/protocol'
+import { Damage, type DamageRow } from '../loss/damage.js'
+import type { ExpiryMarkRows, NamedLosses } from '../loss/expiry-marks.js'
+import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
+import type { Damaged } from '../segments/segment.js'
+import type { AgeMark } from './message-ages.js'
+import { without, type Range } from './ranges.js'
+
+export interface ArchiveState {
+  readonly coverage: readonly Range[]
+  readonly skips: readonly Skip[]
+  readonly forgotten: ExpiryMarkRows
+  /** Loss positions by durable filter. Absent in state that older releases wrote. */
+  readonly tracked?: ExpiryMarkRows
+  readonly skipOrigins?: readonly SkipOrigin[]
+  readonly skipTopics?: readonly SkipTopics[]
+  readonly byName?: NamedLosses
+  readonly damage?: readonly DamageRow[]
+  /** The loss counts, stored so that operators still see them after a restart. */
+  readonly losses?: readonly LossStatus[]
+  readonly untracked: Timestamp
+  readonly ages: readonly AgeMark[]
+}
+
+export const emptyState: ArchiveState = { coverage: [], skips: [], forgotten: [], untracked: 0, ages: [] }
+
+/** The state in which these ranges are missing. */
+export function withDamage(state: ArchiveState, found: readonly Damaged[]): ArchiveState {
+  if (found.length === 0) return state
+  const damage = new Damage(state.damage)
+  let { coverage } = state
+  for (const each of found) if (damage.add(each, coverage)) coverage = without(coverage, [each.range])
+  return { ...state, coverage, damage: damage.rows }
+}

@@ -1,0 +1,140 @@
+/**
+ * Migrates the history from format 1. The old folder is renamed, and its batches are imported into a new one. Each write
+ * records the progress, and the old segments that are no longer needed go after it, so the migration needs little space
+ * and resumes after a crash.
+ */
+
+import { join } from 'node:path'
+import { ChunkImport, MemoryFiles, UnusableManifest } from '@jwp/server/core/internal'
+import { CannotStart } from '../../../server-process-options.js'
+import { isDamage } from '../../record.js'
+import { historyFolder, moveAside, oldHistoryFolder } from '../../set-aside.js'
+import {
+  erasureOf,
+  eraseFolder,
+  isFormat1,
+  isSegment,
+  openFolder,
+  renameFolder,
+  segmentName,
+  type HistoryOptions,
+} from '../folders.js'
+import { OldHistory } from './old-history.js'
+
+const mebibyte = 1_048_576
+const writeBytes = 4 * mebibyte
+const reportEveryMs = 5_000
+/** The size in the new format is estimated from this many batches. Indexes and error add a quarter. */
+const samples = 32
+const safetyFactor = 1.25
+
+interface Survey {
+  /** The size of all chunks. */
+  readonly bytes: number
+  /** By old segment file, the number of batches after which it is no longer needed. */
+  readonly neededUntil: Map<string, number>
+  /** The most additional space that the migration takes at any time. */
+  readonly peakBytes: number
+}
+
+/** @throws CannotStart or a system error */
+export async function migrateHistory(options: HistoryOptions, warn: (info: string) => void): Promise<void> {
+  const { path } = options
+  const isNew = isFormat1(join(path, historyFolder))
+  // An older release has run since a conversion was interrupted, so what that has left is out of date.
+  if (isNew) await eraseFolder(options, oldHistoryFolder)
+  try {
+    if (isNew || !(await isFinished(options))) await convert(options, isNew, warn)
+    await eraseFolder(options, oldHistoryFolder)
+  } catch (error) {
+    if (!isDamage(error) && !(error instanceof UnusableManifest)) throw error
+    const aside = moveAside(path, [historyFolder, oldHistoryFolder], Date.now())
+    warn(
+      `the history index in ${join(path, historyFolder)} is unusable (${error.message}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
+    )
+  }
+}
+
+async function isFinished(options: HistoryOptions): Promise<boolean> {
+  const files = await openFolder(options, historyFolder)
+  try {
+    return new ChunkImport(files).isFinished
+  } finally {
+    files.close()
+  }
+}
+
+async function convert(options: HistoryOptions, isNew: boolean, warn: (info: string) => void): Promise<void> {
+  const { path, sync, onProgress = () => undefined } = options
+  const folder = join(path, isNew ? historyFolder : oldHistoryFolder)
+  onProgress(
+    `${isNew ? 'migrating' : 'resuming the migration of'} the history in ${path} from format 1: checking it`,
+  )
+  await OldHistory.verify(folder, warn)
+  const survey = await using(await OldHistory.open(folder, sync), (old) => {
+    const found = surveyOf(old)
+    if (isNew && found.peakBytes > old.files.freeBytes)
+      throw new CannotStart(
+        'data',
+        `migrating the history in ${folder} needs ${inMebibytes(found.peakBytes)} of free disk space, but only ${inMebibytes(old.files.freeBytes)} are free: free up space, or start the previous release, since nothing has changed`,
+      )
+    return Promise.resolve(found)
+  })
+  if (isNew) await renameFolder(options, historyFolder, oldHistoryFolder)
+  const files = await openFolder(options, historyFolder)
+  const old = await OldHistory.open(join(path, oldHistoryFolder), sync)
+  await using(old, async () => {
+    const chunks = new ChunkImport(files)
+    let [batches, bytes, writtenBytes, reportedMs] = [0, 0, 0, performance.now()]
+    for (const batch of old.batches()) {
+      for (const { chunk } of batch) bytes += chunk.length
+      if (++batches <= chunks.batches) continue
+      chunks.add(old.read(batch))
+      if (bytes < writtenBytes + writeBytes) continue
+      writtenBytes = bytes
+      await files.write(chunks.takeWrite())
+      chunks.written()
+      for (const [name, until] of survey.neededUntil)
+        if (until <= batches && survey.neededUntil.delete(name)) await old.files.write([erasureOf(name)])
+      if (performance.now() < reportedMs + reportEveryMs) continue
+      reportedMs = performance.now()
+      onProgress(`migrating the history: ${inMebibytes(bytes)} of ${inMebibytes(survey.bytes)}`)
+    }
+    await files.write(chunks.finish(old.topics(), old.state, old.moment))
+  }).finally(() => files.close())
+  onProgress(`migrated ${inMebibytes(survey.bytes)} of history; to roll back, run jwp downgrade first`)
+}
+
+function surveyOf(old: OldHistory): Survey {
+  const lengths = new Map([...old.files.list()].filter(([name]) => isSegment(name)))
+  const neededUntil = new Map([...lengths.keys()].map((name) => [name, 0]))
+  const fileBytes = [...lengths.values()].reduce((sum, length) => sum + length, 0)
+  /** By number of batches, the size of their chunks. */
+  const totals = [0]
+  let [sampled, converted] = [{ count: 0, bytes: 0 }, 0]
+  for (const batch of old.batches()) {
+    const [before, bytes] = [totals.at(-1)!, batch.reduce((sum, { chunk }) => sum + chunk.length, 0)]
+    for (const segment of new Set(batch.map((it) => it.segment)))
+      neededUntil.set(segmentName(segment), totals.length)
+    totals.push(before + bytes)
+    if (before < (sampled.count * fileBytes) / samples) continue
+    const trial = new ChunkImport(new MemoryFiles(true))
+    trial.add(old.read(batch))
+    sampled = { count: sampled.count + 1, bytes: sampled.bytes + bytes }
+    converted += trial.fileBytes
+  }
+  const ratio = (safetyFactor * converted) / Math.max(1, sampled.bytes)
+  let [peak, freed] = [0, 0]
+  for (const [name, until] of [...neededUntil].sort(([, a], [, b]) => a - b)) {
+    peak = Math.max(peak, ratio * Math.min(totals.at(-1)!, totals[until]! + writeBytes) - freed)
+    freed += lengths.get(name) ?? 0
+  }
+  return { bytes: totals.at(-1)!, neededUntil, peakBytes: peak + mebibyte }
+}
+
+const using = <Result>(old: OldHistory, work: (old: OldHistory) => Promise<Result>): Promise<Result> =>
+  Promise.resolve(old)
+    .then(work)
+    .finally(() => old.close())
+
+const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
