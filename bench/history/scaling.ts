@@ -34,18 +34,18 @@ const aclChange: Setup = async (cluster, rules) => {
   return () => change(0, count++ % 2 === 0 ? 'deny' : 'default')
 }
 
-async function untilArchived(cluster: BenchCluster): Promise<void> {
+async function untilInHistory(cluster: BenchCluster): Promise<void> {
   for (let before = -1; cluster.cpuSeconds() - before > 0.05; await pause(1_000))
     before = cluster.cpuSeconds()
 }
 
 const emptyPage =
-  (isArchived: boolean): Setup =>
+  (isInHistory: boolean): Setup =>
   async (cluster, topics) => {
     const flags = ['--operator-token', token, '--data', join(cluster.folder, 'a')]
     const { port } = await cluster.startServer(undefined, [
       ...flags,
-      ...(isArchived ? ['--retention-bytes', '64KiB'] : []),
+      ...(isInHistory ? ['--retention-bytes', '64KiB'] : []),
     ])
     await operate(port, '/retention', { does: 'set', filter: 'room/#', ageMs: 3_600_000 })
     await publish(
@@ -53,7 +53,7 @@ const emptyPage =
       topics,
       (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"room/${id}/chat","activity":{}}\n`,
     )
-    await untilArchived(cluster)
+    await untilInHistory(cluster)
     const reader = await LineClient.toJwp(port, ['history'])
     return () => reader.ask('{"command":"HISTORY","id":1,"filters":["room/+/typing"]}', 'HISTORY_END')
   }
@@ -62,7 +62,7 @@ const emptyPage =
  * One worker consumes a backlog that has moved from the log to the history, with jobs spread round-robin over the
  * topics.
  */
-const archivedJob =
+const storedJob =
   (concurrency: number): Setup =>
   async (cluster, topics) => {
     const flags = ['--data', join(cluster.folder, 'a'), '--retention-bytes', '1MiB']
@@ -76,7 +76,7 @@ const archivedJob =
       backlogJobs,
       (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"jobs/${id % topics}","activity":{}}\n`,
     )
-    await untilArchived(cluster)
+    await untilInHistory(cluster)
     let [received, counted, onJobs] = [0, 0, (): void => {}]
     worker.onLine = (line) => {
       if (!line.startsWith('{"command":"JOBS"')) return
@@ -97,8 +97,8 @@ const rows: readonly (readonly [title: string, small: number, large: number, set
   ['ACL change, by rules', 200, 1_900, aclChange],
   ['page without a match, by topics in the log', 5_000, 50_000, emptyPage(false)],
   ['the same, by topics in the history', 5_000, 50_000, emptyPage(true)],
-  ['archived job, 1 in flight, by topics', 1, 20_000, archivedJob(1)],
-  ['archived job, 16 in flight, by topics', 1, 20_000, archivedJob(16)],
+  ['stored job, 1 in flight, by topics', 1, 20_000, storedJob(1)],
+  ['stored job, 16 in flight, by topics', 1, 20_000, storedJob(16)],
 ]
 
 async function cpuMsPer(setup: Setup, size: number): Promise<number> {

@@ -87,7 +87,7 @@ const idle = {
   'simulator/dist/world/checks/mqtt-delivery': 'MqttDelivery',
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
   'simulator/dist/world/checks/mqtt-merges': 'MqttMerges',
-  'server/dist/core/broker/history/loss/dropped-backlogs': 'DroppedBacklogs',
+  'server/dist/core/broker/history/dropped-backlogs': 'DroppedBacklogs',
   'server/dist/core/broker/mqtt-sessions/isolation': 'Isolation',
   'server/dist/core/broker/mqtt-sessions/earlier-wills': 'EarlierWills',
 }

@@ -61,10 +61,10 @@ test('history survives a rollback to release cc1a9ffd under load, and a second u
   await replace('b', 'a')
   await replace('a', 'b')
   await publish(3)
-  await chat.untilArchived('b', 9)
+  await chat.untilInHistory('b', 9)
   t.deepEqual(await chat.read('b'), { numbers: numbers(0, 9) })
 
-  // The old release drops these messages from its log, and archives nothing.
+  // The old release drops these messages from its log, and keeps no history.
   await replace('b', 'a', old)
   await publish(9)
   t.true(readdirSync(join(cluster.folder, 'b', 'history')).some((name) => name.endsWith('.segment')))

@@ -28,7 +28,7 @@ test('a durable subscriber gets no denied message from a disk, or from a snapsho
   await chat.publish('a', [1])
   await chat.operate('a', 'access', 'reset', 'subscribe', 'chat/#', '--who', 'user:ann')
   await chat.publish('a', numbers(2, 400))
-  await chat.untilArchived('a', 100)
+  await chat.untilInHistory('a', 100)
   cluster.server('a').child.kill('SIGTERM')
   await cluster.server('a').ended
   await start('a')

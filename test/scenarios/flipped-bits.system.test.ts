@@ -88,7 +88,7 @@ test.serial('a flipped bit in a data folder or a backup is detected, repaired or
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
   await chat.operate('a', 'purge', 'chat/1', '--yes')
   await chat.publish('a', numbers(0, 300))
-  await chat.untilArchived('a', 100)
+  await chat.untilInHistory('a', 100)
   await chat.operate('a', 'backup', backup)
   cluster.server('a').child.kill('SIGTERM')
   await cluster.server('a').ended

@@ -56,7 +56,7 @@ test('a new server copies the history through a diskless server, repairs damage 
       all.slice(at, at + 100).map((k) => writer.send({ k, text }, { topic: `chat/${k % 7}` })),
     )
   await writer.close()
-  await until('a has archived', async () => (await cluster.status('a'))!.history!.messages > count - 200)
+  await until('a has stored', async () => (await cluster.status('a'))!.history!.messages > count - 200)
 
   // b can hold only a part, so c's copy must come from a's disk.
   await cluster.startServer('b', 'a', [...small, '--history-bytes', '2097152'])

@@ -8,7 +8,7 @@ import { RealCluster } from '../support/real-cluster.js'
 
 const all = numbers(0, 600)
 
-/** Servers on disk that keep the chat for a day, and have archived most of `all`. */
+/** Servers on disk that keep the chat for a day, and have most of `all` in their histories. */
 async function startCluster(t: ExecutionContext, ...others: string[]) {
   const cluster = new RealCluster(t)
   const chat = new ChatHistory(cluster)
@@ -19,7 +19,7 @@ async function startCluster(t: ExecutionContext, ...others: string[]) {
   for (const letter of others) await start(letter, 'a')
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
   await chat.publish('a', all)
-  for (const letter of ['a', ...others]) await chat.untilArchived(letter, 450)
+  for (const letter of ['a', ...others]) await chat.untilInHistory(letter, 450)
   /** Flips a bit at each place where the text occurs in these files of the history, in place. */
   const flipEach = (letter: string, names: RegExp, text: string): void => {
     const folder = join(cluster.folder, letter, 'history')
@@ -50,7 +50,7 @@ test.serial(
     t.deepEqual(replayed, all)
 
     await chat.publish('b', numbers(600, 900))
-    await chat.untilArchived('b', 750)
+    await chat.untilInHistory('b', 750)
     await cluster.kill('a', 'b')
     await start('b')
     t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
@@ -64,7 +64,7 @@ test.serial(
     await cluster.kill('b')
     flipEach('b', /manifest/, '"moment"')
     await start('b', 'a')
-    await chat.untilArchived('b', 450)
+    await chat.untilInHistory('b', 450)
     t.deepEqual(await chat.read('b'), { numbers: all })
     t.regex(cluster.server('b').printed(), /history in .* is unusable \(.*manifest.*\): moved the history/)
     t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 1)
@@ -121,7 +121,7 @@ test.serial(
   'below --history-min-free the history stops growing, readers see a gap, and the server keeps running',
   async (t) => {
     const { cluster, chat, start } = await startCluster(t)
-    const archived = (await cluster.status('a'))!.history!.messages
+    const stored = (await cluster.status('a'))!.history!.messages
     await cluster.kill('a')
     const { blocks, bsize } = statfsSync(cluster.folder)
     await start('a', undefined, '--history-min-free', String(blocks * bsize))
@@ -129,7 +129,7 @@ test.serial(
     await until('the oldest messages have made room', async () => (await chat.read('a')).gap === 'removed')
     const { numbers: left } = await chat.read('a')
     t.deepEqual(left.slice(-300), numbers(600, 900))
-    t.true(left.length > 0.8 * archived && left.length < 900)
+    t.true(left.length > 0.8 * stored && left.length < 900)
     t.is((await cluster.status('a'))!.history!.disk!.floor, blocks * bsize)
   },
 )
@@ -138,7 +138,7 @@ test.serial('a backup from a server without a disk restores its history', async 
   const { cluster, chat, start } = await startCluster(t)
   await cluster.startServer('m', 'a', smallLog)
   await chat.publish('m', numbers(600, 900))
-  await chat.untilArchived('m', 750)
+  await chat.untilInHistory('m', 750)
   const file = join(cluster.folder, 'backup')
   await chat.operate('m', 'backup', file)
   await cluster.kill('a', 'm')

@@ -62,7 +62,7 @@ async function startCluster(t: ExecutionContext) {
 }
 
 test.serial(
-  'paging through history returns every message once: at any server, from the archive, and after a failover',
+  'paging through history returns every message once: at any server, from the history, and after a failover',
   async (t) => {
     const { cluster, a, operate, publish, flood, readAll } = await startCluster(t)
     await operate('retention', 'set', 'chat/#', '--age', '1d')

@@ -11,7 +11,7 @@ import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const mebibyte = 1_048_576
 const largest = ['--mqtt-max-packet', '16MiB']
-const session = { clientId: 'archive', clean: false }
+const session = { clientId: 'history', clean: false }
 const digestOf = (payload: Uint8Array): string => createHash('sha256').update(payload).digest('hex')
 /** A payload that makes a 3.1.1 PUBLISH at QoS 1 or 2, to a topic of three bytes, exactly this long. */
 const filling = (packetBytes: number): Buffer =>

@@ -155,9 +155,9 @@ test.serial('a watcher catches up with the changes that an ACL has hidden from i
   t.is(seen.length, 2)
 })
 
-for (const isArchived of [false, true])
+for (const isInHistory of [false, true])
   test.serial(
-    `a watcher of retained messages learns of a removal that is missing from its backlog in the ${isArchived ? 'history' : 'log'}`,
+    `a watcher of retained messages learns of a removal that is missing from its backlog in the ${isInHistory ? 'history' : 'log'}`,
     async (t) => {
       const { client, address, cluster } = await startCluster(t, false, ['--retention-bytes', '1MiB'])
       const account = { username: 'ann', secret: 'horse' }
@@ -172,7 +172,7 @@ for (const isArchived of [false, true])
       await writer.send({}, { topic: 'v/a', retain: true, expirySeconds: 1 })
       const { index } = await writer.send({ a: 1 }, { topic: 'timer', retain: true, expirySeconds: 2 })
       await eventually('the clear has expired', async () => (await writer.retained('timer')) === undefined)
-      if (isArchived) {
+      if (isInHistory) {
         for (let k = 0; k < 40; k++) await writer.send({ text: 'x'.repeat(100_000) }, { topic: 'v/noise' })
         await eventually(
           'the clear has left the log',

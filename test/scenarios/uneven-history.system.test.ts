@@ -108,7 +108,7 @@ test('jobs whose history file is missing wait for a late-starting server that ha
   await publish(producer, count)
   await producer.close()
   for (const letter of ['a', 'b'])
-    await until('the jobs are archived', async () => (await cluster.status(letter))!.log.first > count + 100)
+    await until('the jobs are stored', async () => (await cluster.status(letter))!.log.first > count + 100)
 
   await cluster.kill('a', 'b')
   const folder = join(cluster.folder, 'a', 'history')
@@ -146,7 +146,7 @@ test('a device and an MQTT session wait for a restarting server that has their b
   const count = 1_000
   await publish(await connectTo(t, cluster, 'a'), count)
   for (const letter of ['a', 'b'])
-    await until('the jobs are archived', async () => (await cluster.status(letter))!.log.first > count + 100)
+    await until('the jobs are stored', async () => (await cluster.status(letter))!.log.first > count + 100)
   await cluster.kill('b')
 
   const session = openSession()
@@ -178,7 +178,7 @@ test('a drain waits until a new server has copied the jobs that only the drained
   const count = 8_000
   const text = 'x'.repeat(5_000)
   await Promise.all(numbers(count).map((n) => producer.send({ n, text }, { topic: `jobs/${n % 50}` })))
-  await until('the jobs are archived', async () => (await cluster.status('a'))!.log.first > count - 500)
+  await until('the jobs are stored', async () => (await cluster.status('a'))!.log.first > count - 500)
   // Keep publishing: live traffic slows down the history copy, so that it is still running when the drain starts.
   const ticks = setInterval(() => void producer.send({}, { topic: 'tick' }).catch(() => undefined), 20)
   t.teardown(() => clearInterval(ticks))

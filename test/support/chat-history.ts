@@ -39,11 +39,11 @@ export class ChatHistory {
   }
 
   /**
-   * Waits until the server has archived this many messages and dropped them from its log. The drop proves that the
-   * write to the archive is complete.
+   * Waits until the server has this many messages in its history, and not in its log. The drop proves that the
+   * write to the history is complete.
    */
-  async untilArchived(letter: string, messages: number): Promise<void> {
-    await until(`${letter} has archived ${messages} messages`, async () => {
+  async untilInHistory(letter: string, messages: number): Promise<void> {
+    await until(`${letter} has stored ${messages} messages`, async () => {
       const status = await this.cluster.status(letter)
       return (status?.history?.messages ?? 0) >= messages && status!.log.first > messages
     })

@@ -20,6 +20,18 @@ const brokerFolders = [
     'operators',
   ],
 ]
+const historyFolders = [
+  'values',
+  'segments',
+  'loss',
+  'storage',
+  'scanning',
+  'eviction',
+  'gaps',
+  'writing',
+  'copying',
+  'reading',
+]
 
 const imports = readPackages()
   .flatMap((each) => each.sources)
@@ -34,6 +46,7 @@ const shown = (pairs: string[][]): string[] => pairs.map(([from, to]) => `${from
 for (const [root, order] of [
   ['', layers],
   ['broker/', brokerFolders],
+  ['broker/history/', historyFolders],
 ] as const)
   test(`folders of core/${root} import only from lower layers`, (t) => {
     const heightOf = (path: string): number => {

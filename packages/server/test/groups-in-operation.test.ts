@@ -305,7 +305,7 @@ test('a purge also removes the dead letter of a job that fails at the same momen
   t.deepEqual(dead(), [])
 })
 
-test('a purge removes an archived dead letter whose original topic was too long to fit into the dead-letter topic', (t) => {
+test('a purge removes a stored dead letter whose original topic was too long to fit into the dead-letter topic', (t) => {
   const { lone, connect, send, dead } = setUp({ limits: { retentionMs: 2_000 } })
   const say = connect()
   say(consume({ maxAttempts: 1 }))

@@ -6,7 +6,7 @@ import test from 'ava'
 import { Voids } from '#dist/core/broker/common/voids.js'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
 import { createHistory } from '#dist/core/broker/history/create-history.js'
-import type { Range } from '#dist/core/broker/history/storage/ranges.js'
+import type { Range } from '#dist/core/broker/history/values/ranges.js'
 import { indexesIn, range, StoreUnderTest } from './support/stored-messages.js'
 
 const [ours, theirs] = [asEpoch('1.a'), asEpoch('2.b')]
@@ -58,11 +58,11 @@ function createCluster() {
         report: () => undefined,
         push(effect: ServerEffect) {
           if (effect.type === 'write-history') store.write(effect.write)
-          past.archive.written()
+          past.storedHistory.written()
         },
       },
     } as never)
-    /** Archives the index range in batches of ten messages, whose timestamps equal their indexes. */
+    /** Stores the index range in batches of ten messages, whose timestamps equal their indexes. */
     const fill = (after: number, upTo: number, epoch = ours): void => {
       for (let at = after; at < upTo; at += 10) {
         const slices = Array.from({ length: 10 }, (_, k) => {
@@ -73,9 +73,9 @@ function createCluster() {
             index: n,
           }
         })
-        past.archive.add(rangeOf(at, at + 10, epoch), slices, 'log')
+        past.storedHistory.add(rangeOf(at, at + 10, epoch), slices, 'log')
       }
-      past.archiver.write()
+      past.historyWriter.write()
     }
     const server = { ...past, store, policies, fill }
     servers.push(server)
@@ -103,13 +103,13 @@ test('a server copies history from a distant server with a disk rather than a ne
   const { add, join, run, sent } = createCluster()
   const [disk, memory, fresh] = [add('disk'), add('memory'), add('disk')]
   disk.fill(0, base)
-  memory.archive.add(rangeOf(0, base), [], 'log')
-  memory.archiver.write()
+  memory.storedHistory.add(rangeOf(0, base), [], 'log')
+  memory.historyWriter.write()
   join(0, 1)
   join(1, 2)
   t.like(fresh.losses.readable([0, base]), [0, 0])
   run()
-  t.deepEqual(fresh.archive.coverage, [rangeOf(0, base)])
+  t.deepEqual(fresh.storedHistory.coverage, [rangeOf(0, base)])
   t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
   sent.length = 0
   run()
@@ -121,10 +121,10 @@ test('copying a history range includes its records of lost messages, but not its
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('memory'), add('memory')]
   source.fill(0, base)
-  source.archive.topics.markRemoved('busy', { index: 35, timestamp: 35 })
-  source.archive.forgotten.merge([['', { index: 500, timestamp: 500 }]])
+  source.storedHistory.topics.markRemoved('busy', { index: 35, timestamp: 35 })
+  source.storedHistory.forgotten.merge([['', { index: 500, timestamp: 500 }]])
   const topics = { reliable: { filters: ['lost'], ranges: [] }, others: { filters: [], ranges: [] } }
-  source.archive.skips.add(
+  source.storedHistory.skips.add(
     [[ours, 7, asPublisherId('q'), 1, 4]],
     [[ours, 7, [rangeOf(0, 5, theirs)]]],
     [[ours, 7, topics]],
@@ -132,12 +132,12 @@ test('copying a history range includes its records of lost messages, but not its
   fresh.policies.purged = 15
   join(0, 1)
   run()
-  t.is(fresh.archive.topics.count, base - 15)
-  t.like(fresh.archive.topics.all.get('busy'), { removedIndex: 35, removedTimestamp: 35 })
-  t.deepEqual(fresh.archive.forgotten.rows, [['', { index: base, timestamp: base }]])
+  t.is(fresh.storedHistory.topics.count, base - 15)
+  t.like(fresh.storedHistory.topics.all.get('busy'), { removedIndex: 35, removedTimestamp: 35 })
+  t.deepEqual(fresh.storedHistory.forgotten.rows, [['', { index: base, timestamp: base }]])
   t.is(fresh.losses.skippedIn([0, base], { filters: ['lost'], broadcasts: false }), 4)
   t.is(fresh.losses.skippedIn([0, base], { filters: ['busy'], broadcasts: false }), 0)
-  t.deepEqual(fresh.archive.state.skipOrigins, [[ours, 7, [rangeOf(0, 5, theirs)]]])
+  t.deepEqual(fresh.storedHistory.state.skipOrigins, [[ours, 7, [rangeOf(0, 5, theirs)]]])
 })
 
 test('messages that are damaged at the source are a gap until a server with an intact copy joins', (t) => {
@@ -159,11 +159,11 @@ test("other servers cannot copy a history until the messages that the cluster's 
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
-  source.archive.isScreening = true
+  source.storedHistory.isScreening = true
   join(0, 1)
   run()
   t.like(fresh.copier.status, { messages: 0, toCopy: 1 })
-  source.archive.written()
+  source.storedHistory.written()
   run()
   t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
 })
@@ -176,11 +176,11 @@ test("after a partition heals, copying the rejoining side's history waits until 
   junior.policies.isSettled = false
   join(0, 1)
   run()
-  t.is(senior.archive.topics.count, base)
+  t.is(senior.storedHistory.topics.count, base)
   junior.policies.isSettled = true
   run()
-  t.deepEqual(senior.archive.coverage, [rangeOf(0, base), rangeOf(60, 90, theirs)])
-  t.is(senior.archive.topics.count, base + 30)
+  t.deepEqual(senior.storedHistory.coverage, [rangeOf(0, base), rangeOf(60, 90, theirs)])
+  t.is(senior.storedHistory.topics.count, base + 30)
 })
 
 test('an invalid history transfer is not stored, and blocks no reader', (t) => {
@@ -211,9 +211,9 @@ test('a range that begins and ends inside batches is copied exactly', (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
-  fresh.archive.add(rangeOf(0, 13), [], 'log')
-  fresh.archive.add(rangeOf(57, base), [], 'log')
-  fresh.archiver.write()
+  fresh.storedHistory.add(rangeOf(0, 13), [], 'log')
+  fresh.storedHistory.add(rangeOf(57, base), [], 'log')
+  fresh.historyWriter.write()
   join(0, 1)
   run()
   t.deepEqual(indexesIn(new StoreUnderTest(fresh.store).read()), range(14, 58))

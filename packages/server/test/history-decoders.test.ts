@@ -1,4 +1,4 @@
-/** The decoders of the history's files return what was encoded, and reject anything else. `FUZZ_RUNS` sets the effort. */
+/** The decoders of the history's files return what was encoded, and nothing else. `FUZZ_RUNS` sets the effort. */
 import test from 'ava'
 import fc from 'fast-check'
 import { MalformedBytes, viewOf } from '@jwp/protocol'

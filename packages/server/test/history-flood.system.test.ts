@@ -6,9 +6,9 @@ import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches, type SessionRule } from '@jwp/protocol'
 import { MemoryFiles } from '@jwp/server/core/internal'
-import { Archive } from '#dist/core/broker/history/storage/archive.js'
+import { StoredHistory } from '#dist/core/broker/history/storage/stored-history.js'
 import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
-import { LostTopics, mayReadIn } from '#dist/core/broker/history/loss/lost-topics.js'
+import { LostTopics, mayReadIn } from '#dist/core/broker/history/values/lost-topics.js'
 import { HistoryCore, mebibyte, range } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
 import { partial } from './support/partial.js'
@@ -136,7 +136,7 @@ test('when too many topics lose messages to be recorded one by one, the history 
   const store = new MemoryFiles()
   server(store).flood(inOneBranch)
   const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }
-  const { topics, forgotten, untracked } = new Archive(store, policies)
+  const { topics, forgotten, untracked } = new StoredHistory(store, policies)
   const isKnown = (topic: string): boolean => topics.all.has(topic) || forgotten.of(topic).index > 0
   t.true(numbers(13_500).map(inOneBranch).every(isKnown))
   t.true(forgotten.of('junk/13400').index > 13_400)
@@ -151,20 +151,24 @@ test('the record of which filters lost messages survives a restart and a history
   leave('greedy', 'junk/#')
   flood(inOneBranch)
   const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }
-  const lossesIn = ({ forgotten }: Archive) =>
+  const lossesIn = ({ forgotten }: StoredHistory) =>
     [undefined, 'good/#', 'junk/#', 'junk/+'].map((filter) => forgotten.of(filter).index > 9_000)
-  const restarted = new Archive(store, policies)
+  const restarted = new StoredHistory(store, policies)
   t.deepEqual(lossesIn(restarted), [false, false, true, true])
   t.true(restarted.topics.withRemovals.size <= 8_192)
 
   const range = restarted.coverage.at(-1)!
   const part = exportPart(restarted, range, new Set())!
   const log = { epochAt: () => range.epoch, lastTimestamp: range.toTimestamp }
-  const archive = new Archive(new MemoryFiles(), policies)
-  importPart(partial({ archive, log, policies }), part, [])
-  t.deepEqual(lossesIn(archive), [false, false, true, true])
-  importPart(partial({ archive, log, policies }), { ...part, tracked: undefined, byName: undefined }, [])
-  t.deepEqual(lossesIn(archive), [true, true, true, true])
+  const storedHistory = new StoredHistory(new MemoryFiles(), policies)
+  importPart(partial({ storedHistory, log, policies }), part, [])
+  t.deepEqual(lossesIn(storedHistory), [false, false, true, true])
+  importPart(
+    partial({ storedHistory, log, policies }),
+    { ...part, tracked: undefined, byName: undefined },
+    [],
+  )
+  t.deepEqual(lossesIn(storedHistory), [true, true, true, true])
 })
 
 test('a history with too many small topics evicts some of them whole, and the other sessions lose nothing', (t) => {

@@ -1,6 +1,6 @@
 /** Messages excluded by a policy, purge or age limit are hidden from readers, erased, and not reported as a gap. */
 import test from 'ava'
-import { LostTopics } from '#dist/core/broker/history/loss/lost-topics.js'
+import { LostTopics } from '#dist/core/broker/history/values/lost-topics.js'
 import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
 
 for (const retentionBytes of [1_000_000, 20_000])
@@ -112,7 +112,7 @@ for (const limits of [undefined, { ageMs: 5_000 }, { messages: 6 }, { bytes: 7_0
       t.is(Number(replayEnd()!['missed'] ?? 0) >= 4, !hasBacklog)
     })
 
-test('a purged message is not written to the archive along with later messages of its topic', (t) => {
+test('a purged message is not written to the history along with later messages of its topic', (t) => {
   const s = new HistoryCore()
   s.setPolicy('a', { ageMs: 3_600_000 })
   s.publish('a', 3, 'secret')

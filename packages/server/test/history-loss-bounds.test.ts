@@ -1,7 +1,7 @@
 /** A loss is reported as a gap only for the index range that held the lost messages. */
 import test from 'ava'
 import fc from 'fast-check'
-import { coarsened, type Interval } from '#dist/core/broker/history/storage/intervals.js'
+import { coarsened, type Interval } from '#dist/core/broker/history/values/intervals.js'
 import { TopicRows } from '#dist/core/broker/history/storage/topic-rows.js'
 import { HistoryCore, numbersOf } from './support/history-core.js'
 

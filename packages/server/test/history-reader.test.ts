@@ -1,11 +1,11 @@
 /** The reader's gaps and its view of a log that changes under it. */
 import test from 'ava'
 import { asClientId, asPublisherId, LogRun } from '@jwp/protocol'
-import type { Wanted } from '#dist/core/broker/history/reading/history.js'
-import { Losses } from '#dist/core/broker/history/loss/losses.js'
+import type { Wanted } from '#dist/core/broker/history/scanning/history.js'
+import { Losses } from '#dist/core/broker/history/gaps/losses.js'
 import { Skips } from '#dist/core/broker/history/loss/skips.js'
 import { Reader, type ReadRequest } from '#dist/core/broker/history/reading/reader.js'
-import { clip, Selection, type Query } from '#dist/core/broker/history/reading/scan.js'
+import { clip, Selection, type Query } from '#dist/core/broker/history/values/scan.js'
 import { emptyHistory } from './support/empty-history.js'
 import { partial } from './support/partial.js'
 import { bytes, term } from './support/component-fixture.js'
@@ -25,7 +25,7 @@ function readerOf(request: Partial<ReadRequest> = {}): Reader {
   }
   const skips = new Skips()
   skips.add([[epoch, 2, publisher, 1, 4]])
-  const losses = new Losses(partial({ log, archive: { skips } }))
+  const losses = new Losses(partial({ log, storedHistory: { skips } }))
   const needs = { ...emptyHistory(log), log, losses }
   return new Reader(partial(needs), { filters: ['a'], broadcasts: false, start: 0, end: 10, ...request })
 }

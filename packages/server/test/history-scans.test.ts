@@ -2,9 +2,9 @@
 import { asEpoch, asPublisherId, LogRun } from '@jwp/protocol'
 import { MemoryFiles } from '@jwp/server/core/internal'
 import test from 'ava'
-import { scanEpoch } from '#dist/core/broker/history/reading/archive-scan.js'
-import { Archive } from '#dist/core/broker/history/storage/archive.js'
-import { Selection, unbounded } from '#dist/core/broker/history/reading/scan.js'
+import { scanEpoch } from '#dist/core/broker/history/scanning/epoch-scan.js'
+import { StoredHistory } from '#dist/core/broker/history/storage/stored-history.js'
+import { Selection, unbounded } from '#dist/core/broker/history/values/scan.js'
 
 const epoch = asEpoch('1.r')
 const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, k) => from + k)
@@ -19,9 +19,13 @@ class CountingStore extends MemoryFiles {
 }
 
 /** Two batches of 1,000 messages. */
-function archiveOf(topicOf: (index: number) => number) {
+function historyOf(topicOf: (index: number) => number) {
   const store = new CountingStore()
-  const archive = new Archive(store, { all: () => [], covering: () => undefined, of: () => undefined })
+  const storedHistory = new StoredHistory(store, {
+    all: () => [],
+    covering: () => undefined,
+    of: () => undefined,
+  })
   for (const from of [0, 1_000]) {
     const slices = numbers(from + 1, 1_000).map((index) => {
       const entry = {
@@ -33,15 +37,15 @@ function archiveOf(topicOf: (index: number) => number) {
       } as const
       return { index, run: LogRun.of({ ...entry, body: new Uint8Array(1), topic: `jobs/${topicOf(index)}` }) }
     })
-    archive.add(
+    storedHistory.add(
       { epoch, from, to: from + 1_000, fromTimestamp: from, toTimestamp: from + 1_000 },
       slices,
       'log',
     )
   }
   const write = (): void => {
-    store.write(archive.takeWrite())
-    archive.written()
+    store.write(storedHistory.takeWrite())
+    storedHistory.written()
   }
   write()
   const read = (bounds: object, most: number, isBackward = false): number[] => {
@@ -53,11 +57,11 @@ function archiveOf(topicOf: (index: number) => number) {
     }
     const found: number[] = []
     const inOrder = (indexes: number[]): number[] => (isBackward ? indexes.reverse() : indexes)
-    for (const { run, index } of scanEpoch(archive, epoch, query, undefined))
+    for (const { run, index } of scanEpoch(storedHistory, epoch, query, undefined))
       if (run !== undefined && found.push(...inOrder(numbers(index, run.count))) >= most) break
     return found.slice(0, most)
   }
-  return { store, archive, read, write }
+  return { store, storedHistory, read, write }
 }
 
 for (const [title, topicOf] of [
@@ -65,8 +69,8 @@ for (const [title, topicOf] of [
   ['300 topics in turn', (index: number) => index % 300],
   ['scattered topics', (index: number) => (index * index) % 1_009],
 ] as const)
-  test(`archived messages (${title}) are read in order, and reading them one at a time takes few store accesses per message`, (t) => {
-    const { store, read } = archiveOf(topicOf)
+  test(`stored messages (${title}) are read in order, and reading them one at a time takes few store accesses per message`, (t) => {
+    const { store, read } = historyOf(topicOf)
     const all = numbers(1, 2_000)
     t.deepEqual(
       all.flatMap((index) => read({ afterIndex: index - 1 }, 1)),
@@ -77,10 +81,10 @@ for (const [title, topicOf] of [
     t.deepEqual(read({ beforeIndex: 1_500 }, Infinity, true), numbers(1, 1_499).reverse())
   })
 
-test('a message that was removed from the archive is not served from the cache of recently read pages', (t) => {
-  const { archive, read, write } = archiveOf((index) => index)
+test('a message that was removed from the history is not served from the cache of recently read pages', (t) => {
+  const { storedHistory, read, write } = historyOf((index) => index)
   for (let visit = 0; visit < 3; visit++) t.deepEqual(read({}, 3), [1, 2, 3])
-  for (const series of archive.seriesOf('jobs/2')) archive.remove(series)
+  for (const series of storedHistory.seriesOf('jobs/2')) storedHistory.remove(series)
   write()
   t.deepEqual(read({}, 3), [1, 3, 4])
 })

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { asEpoch, Random } from '@jwp/protocol'
 import { MemoryFiles, UnusableManifest, type FileChange, type FileWrite } from '@jwp/server/core/internal'
 import { readStretches, seriesByTime } from '#dist/core/broker/history/segments/lookups.js'
-import type { Slice } from '#dist/core/broker/history/storage/chunks.js'
+import type { Slice } from '#dist/core/broker/history/values/chunks.js'
 import {
   bodyOf,
   coverageUpTo,

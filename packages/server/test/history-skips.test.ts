@@ -1,10 +1,10 @@
 /**
- * After a partition heals, some messages exist only in the archive of the side that rejoined. These tests check which
+ * After a partition heals, some messages exist only in the history of the side that rejoined. These tests check which
  * of them the history shows.
  */
 import { asEpoch, asPublisherId, LogRun, type Epoch } from '@jwp/protocol'
 import test from 'ava'
-import { rangesOf } from '#dist/core/broker/history/storage/ranges.js'
+import { rangesOf } from '#dist/core/broker/history/values/ranges.js'
 import { Skips, type Skip } from '#dist/core/broker/history/loss/skips.js'
 
 const [a, b, c] = [asEpoch('1.a'), asEpoch('2.b'), asEpoch('2.c')]
@@ -22,12 +22,12 @@ function shown(skips: Skips, epoch: Epoch, readable = all) {
     .join()
 }
 
-test('a message that two sides of a partition have archived is read from the side that rejoined first', (t) => {
+test('a message that two sides of a partition have stored is read from the side that rejoined first', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 2, 3]], [[a, 50, logOf(b)]])
   skips.add([[a, 60, p, 4, 6]], [[a, 60, logOf(c)]])
   t.deepEqual([shown(skips, b), shown(skips, c)], ['2-3', '4-6'])
-  t.is(shown(skips, c, logOf(c)), '2-3,4-6', 'unless its archive is missing')
+  t.is(shown(skips, c, logOf(c)), '2-3,4-6', 'unless its history is missing')
 })
 
 test('the history includes messages from a partition that rejoined indirectly, through another partition', (t) => {
@@ -37,7 +37,7 @@ test('the history includes messages from a partition that rejoined indirectly, t
   t.is(shown(skips, c), '5-6')
 })
 
-test("after a partition heals, the history omits archived messages that lie beyond the end of their term in the rejoining side's log", (t) => {
+test("after a partition heals, the history omits stored messages that lie beyond the end of their term in the rejoining side's log", (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, [...logOf(b, 12), ...logOf(c)]]])
   t.is(shown(skips, b), '1-2')

@@ -152,7 +152,7 @@ test('without a policy, history ends at the retention age', (t) => {
   has(t, s.page('room', { after }), { numbers: [], gap: 'removed' }, 'the cursor is stale')
 })
 
-test("a retention policy's message count limit applies exactly to each topic, in both the log and the archive", (t) => {
+test("a retention policy's message count limit applies exactly to each topic, in both the log and the history", (t) => {
   const s = server()
   s.change('room/+', { does: 'set', limits: { messages: 5 } })
   s.publish([...times(8, 'room/a'), ...times(3, 'room/b')])
@@ -317,7 +317,7 @@ test('a history request with a forged cursor fails, and later requests still wor
   t.deepEqual(s.page('a').numbers, [0])
 })
 
-test("a message that is being moved from the log to the archive counts only once towards its retention policy's limit", (t) => {
+test("a message that is being moved from the log to the history counts only once towards its retention policy's limit", (t) => {
   const store = new MemoryHistoryStore()
   const disk = { isStalled: false }
   const core = new LoneCore({ limits: { retentionBytes: 20_000 }, disk: { history: store } }, (effect) => {

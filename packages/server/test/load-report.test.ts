@@ -91,7 +91,7 @@ test("the load report shows why the oldest log entry is still kept: for a user's
         publishers: { backpressured: () => 0 },
         logMemory: { excessUpTo: 0 },
         droppedPublishers: { record() {}, forget() {} },
-        archiver: { isBusy: false, archive: (upTo) => upTo },
+        historyWriter: { isBusy: false, take: (upTo) => upTo },
         tables: {
           droppableUpTo: () => Infinity,
           oldestNeeded: () =>

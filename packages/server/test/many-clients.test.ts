@@ -45,7 +45,7 @@ test('idle clients are each sent the current log position once, in staggered bat
   t.deepEqual(positions, Array(count).fill([lastIndex]))
 })
 
-test("a batch moved to the archive covers at most 1,024 topics, and stores each topic's messages in one chunk", (t) => {
+test("a batch in a backup of the history covers at most 1,024 topics, and has each topic's messages in one chunk", (t) => {
   const chunksOf = (topics: number) => {
     const s = new HistoryCore({ retentionBytes: 100_000 })
     const numbers = s.publish((k) => `dev/${k % topics}`, 2_600, '')

@@ -1,4 +1,4 @@
-/** The archiver's list of MQTT sessions with a backlog is maintained incrementally. */
+/** The history writer's list of MQTT sessions with a backlog is maintained incrementally. */
 import test from 'ava'
 import { asEpoch, asPublisherId } from '@jwp/protocol'
 import { PendingFilters } from '#dist/core/broker/history/eviction/pending-filters.js'
@@ -66,7 +66,7 @@ test('the incrementally maintained list of MQTT filters with a backlog equals th
   t.true(listed > 1_000)
 })
 
-test('the archiver examines an unchanged offline session only once', (t) => {
+test('the history writer examines an unchanged offline session only once', (t) => {
   const { table, filters, sessions, log, connect, last } = fixture()
   for (let k = 0; k < 100; k++) {
     connect(0, `k${k}`)

@@ -41,7 +41,7 @@ test('with live traffic, a replay sends small batches, and pauses between them a
 })
 
 for (const topics of [1, 5, 20, 300])
-  test(`a replay of ${topics} topics is complete although its messages are moved from the log to the archive meanwhile`, (t) => {
+  test(`a replay of ${topics} topics is complete although its messages are moved from the log to the history meanwhile`, (t) => {
     const lone = new LoneCore({ limits: { retentionBytes: 200_000 } })
     const [publish, read] = [lone.connect(), lone.connect()]
     const change = { filter: 't/#', by: 'test', does: 'set', limits: { ageMs: 3_600_000 } }

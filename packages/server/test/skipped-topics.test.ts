@@ -1,7 +1,7 @@
 /** A `skip` entry lists the topics that a merge has lost, in bounded space. */
 import { filterMatches, Random } from '@jwp/protocol'
 import test from 'ava'
-import { shortened } from '#dist/core/broker/history/loss/dropped-topics.js'
+import { shortened } from '#dist/core/broker/history/gaps/dropped-topics.js'
 import { mayConcern } from '#dist/core/broker/history/loss/skipped-topics.js'
 
 const none = { filters: [], ranges: [] }

@@ -7,7 +7,7 @@ import { connect, disconnect, publish, retain, mqttFixture, subscribe } from './
 import { operatorOf } from './support/operator-queries.js'
 
 for (const medium of ['disk', 'memory'] as const)
-  test(`topics: counts equal the history's, across log, archive, policies and purges (${medium})`, (t) => {
+  test(`topics: counts equal the history's, across log, history, policies and purges (${medium})`, (t) => {
     const s = new HistoryCore({}, medium)
     s.setPolicy('kept/#', { ageMs: 86_400_000 })
     s.setPolicy('few', { messages: 7 })
@@ -27,7 +27,7 @@ for (const medium of ['disk', 'memory'] as const)
     }
     t.like(reports, [{ messages: 7, policy: { filter: 'few', messages: 7 } }, { messages: 30 }])
     t.is(operatorOf(s).topics('+', 'last')[0]!.topic, 'plain')
-    // Push the messages out of the log, so that only the archive has them.
+    // Push the messages out of the log, so that only the history has them.
     s.publish('other', 100)
     t.like(operatorOf(s).topics('kept/a'), [{ messages: 30, last: { cursor: reports[1]!.last!.cursor } }])
   })
@@ -88,7 +88,7 @@ test('messages: payloads are abbreviated, and binary ones are hexadecimal', (t) 
   ])
 })
 
-test('messages: paging backwards reaches archived messages, and polling after a cursor returns only new ones', (t) => {
+test('messages: paging backwards reaches stored messages, and polling after a cursor returns only new ones', (t) => {
   const s = new HistoryCore()
   s.setPolicy('t/#', { messages: 1_000 })
   const all = [0, 1, 2].flatMap(() => s.publish((k) => `t/${k % 3}`, 40))

@@ -55,7 +55,7 @@ export type {
   HistoryStore,
   HistoryWrite,
   TopicRecord,
-} from './broker/history/storage/store.js'
+} from './broker/history/values/chunk-store.js'
 export { expirySecondsOf, storedMessagesOf } from './protocols/mqtt/messages.js'
 export * as mqtt from './protocols/mqtt/packets.js'
 export type { MessageBatch } from './broker/common/stream-event.js'

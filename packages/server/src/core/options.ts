@@ -2,7 +2,7 @@
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection } from '@jwp/protocol/options'
 import type { HistoryFiles } from './broker/history/segments/files.js'
-import type { HistoryStore } from './broker/history/storage/store.js'
+import type { HistoryStore } from './broker/history/values/chunk-store.js'
 import type { LogCacheLimits, LogStore } from './replication/storage/log-store.js'
 import type { StoredState } from './replication/storage/store-change.js'
 import { serverOptions } from './flags/server-options.js'

@@ -29,7 +29,7 @@ import type { Command } from './broker/common/commands.js'
 import { contentsOf } from './broker/history/storage/chunk-export.js'
 import { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
 import { StoreFiles } from './broker/history/storage/store-files.js'
-import type { HistoryContents } from './broker/history/storage/store.js'
+import type { HistoryContents } from './broker/history/values/chunk-store.js'
 import { valid } from './broker/common/invalid-command.js'
 import { sessionReports, type SessionSelection } from './broker/mqtt-sessions/session-reports.js'
 import { shedBuffers } from './broker/sessions/socket-buffers.js'
@@ -96,7 +96,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** For `jwp drain`. By topic or filter: the index of the newest pending message that this server has dropped. */
   lackingPending(): ReadonlyMap<string, LogIndex> {
-    return this.#components.archiver.lacking()
+    return this.#components.historyWriter.lacking()
   }
 
   /** For `jwp users`. */
@@ -188,11 +188,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** For a backup: the history of a server without a disk, as of now. Undefined if it has no messages. */
   historyInMemory(): HistoryContents | undefined {
-    const { archive, lossLedger } = this.#components
-    const { files } = archive
+    const { storedHistory, lossLedger } = this.#components
+    const { files } = storedHistory
     const isInMemory =
       files instanceof StoreFiles ? files.store instanceof MemoryHistoryStore : files.isVolatile
-    const copy = isInMemory === true ? archive.copy(lossLedger.status) : undefined
+    const copy = isInMemory === true ? storedHistory.copy(lossLedger.status) : undefined
     return copy && contentsOf(copy)
   }
 
@@ -301,11 +301,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'stored':
         return components.persistence.stored(input.number)
       case 'history-stored':
-        return components.archive.written()
+        return components.storedHistory.written()
       case 'history-replaced':
-        return components.archive.reopen()
+        return components.storedHistory.reopen()
       case 'history-damaged':
-        return components.archive.store.scrubSoon()
+        return components.storedHistory.store.scrubSoon()
       case 'store-failed':
         return components.persistence.failed(input.info)
       case 'delete-group':

@@ -51,7 +51,7 @@ export interface Inspection {
   readonly applied: LogIndex
   readonly everywhere: LogIndex
   readonly pendingCount: number
-  /** Whether some subscriber has undelivered messages that have moved from the log to the archive. */
+  /** Whether some subscriber has undelivered messages that have moved from the log to the history. */
   readonly hasArchivedBacklog: () => boolean
   /** The source of new timestamps, if this is the root. */
   readonly clockMode: 'clock' | 'hybrid'
@@ -122,7 +122,7 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
     knowsUser: (username) => directory.find(username) !== undefined,
     entryAt: (index) => log.at(index),
     redaction: () => new Redaction(needs),
-    copyHistory: () => needs.archive.copy(needs.lossLedger.status),
+    copyHistory: () => needs.storedHistory.copy(needs.lossLedger.status),
     presence: () => presence.tableAt(commit.applied),
     numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),

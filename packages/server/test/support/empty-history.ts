@@ -1,9 +1,9 @@
 import type { LogIndex } from '@jwp/protocol'
-import type { History } from '#dist/core/broker/history/reading/history.js'
-import type { Interval } from '#dist/core/broker/history/storage/intervals.js'
-import type { Losses } from '#dist/core/broker/history/loss/losses.js'
+import type { History } from '#dist/core/broker/history/scanning/history.js'
+import type { Interval } from '#dist/core/broker/history/values/intervals.js'
+import type { Losses } from '#dist/core/broker/history/gaps/losses.js'
 import { Reader, type ReadRequest } from '#dist/core/broker/history/reading/reader.js'
-import { Selection } from '#dist/core/broker/history/reading/scan.js'
+import { Selection } from '#dist/core/broker/history/values/scan.js'
 import { partial } from './partial.js'
 
 /** For tests of single components: everything that has left the log is lost. */

@@ -1,10 +1,10 @@
 /** Messages for the tests of the history's store, and a store that is driven without a server. */
 import { asEpoch, asPublisherId, LogRun, logRuns } from '@jwp/protocol'
 import { ClosedHistory, type FileWrite, type HistoryFiles } from '@jwp/server/core/internal'
-import { unbounded } from '#dist/core/broker/history/segments/extents.js'
+import { unbounded } from '#dist/core/broker/history/values/scan.js'
 import { scanPages, seriesByTime } from '#dist/core/broker/history/segments/lookups.js'
 import { partWhere } from '#dist/core/broker/history/segments/series.js'
-import { decodeSlices, type Slice } from '#dist/core/broker/history/storage/chunks.js'
+import { decodeSlices, type Slice } from '#dist/core/broker/history/values/chunks.js'
 import { emptyState } from '#dist/core/broker/history/storage/state.js'
 
 export const epoch = asEpoch('1.root#a')

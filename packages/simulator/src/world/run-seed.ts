@@ -116,7 +116,7 @@ function healAndCheck(world: World, judge: Judge): RunResult {
     world.advance(plan.limits?.retentionMs || plan.limits?.retentionBytes ? steadyWithRetentionMs : steadyMs)
     const hasBacklog = world.alive().some(({ core }) => core.inspect().hasArchivedBacklog())
     // Allow time for an entry in flight, such as a keep-alive for idle sessions. If a backlog was still being read from
-    // the archive, loop once more, since the convergence check cannot tell whether its last messages have arrived.
+    // the history, loop once more, since the convergence check cannot tell whether its last messages have arrived.
     isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs, 10) && !hasBacklog
   }
   const healedInMs = world.elapsedMs - healsFromMs

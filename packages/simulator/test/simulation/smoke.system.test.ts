@@ -51,13 +51,13 @@ test('all guarantees hold while login tokens expire, seeds 1 to 25', (t) => {
 
 test('history is complete or reports a gap, seeds 1 to 25', (t) => {
   const runs = Array.from({ length: seedsPerTest }, (_, k) => assertGuarantees(t, k + 1, 'history').history)
-  t.true(runs.some(({ archived }) => archived > 0))
+  t.true(runs.some(({ stored }) => stored > 0))
   t.true(runs.some(({ quiet }) => quiet > 0))
   t.true(runs.some(({ compared }) => compared > 0))
   t.true(runs.some(({ gaps }) => gaps > 0))
 })
 
-test("after a merge, the history includes messages that only the partition's losing side had archived", (t) => {
+test("after a merge, the history includes messages that only the partition's losing side had stored", (t) => {
   for (const seed of [37, 76]) t.true(assertGuarantees(t, seed, 'history').history.united > 0)
 })
 

@@ -89,7 +89,7 @@ const timedComponentsOf = (broker: BrokerComponents) => [
   broker.draining,
   broker.provisioning,
   broker.idleEnd,
-  broker.archiver,
+  broker.historyWriter,
   broker.copier,
   broker.remoteReads,
   broker.pages,

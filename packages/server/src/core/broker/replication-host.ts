@@ -1,7 +1,7 @@
 /** Connects replication to the broker: its publishers, tables, listeners and projections. */
 import type { ServerStatus } from '@jwp/protocol'
 import type { ReplicationHost } from '../replication/host.js'
-import { droppedTopics } from './history/loss/dropped-topics.js'
+import { droppedTopics } from './history/gaps/dropped-topics.js'
 import { SubscriptionMerge } from './mqtt-sessions/subscription-merge.js'
 import { PeerMessages } from './peer-messages.js'
 import { Shutdown } from './placement/shutdown.js'
@@ -27,7 +27,7 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
     publisherQuota: broker.publisherOwners.pressure,
     expiredPublishers: broker.expiredPublishers,
     screening,
-    archiver: broker.archiver,
+    historyWriter: broker.historyWriter,
     droppedPublishers: broker.droppedPublishers,
     describeDropped: (after) => droppedTopics(broker, after),
     cursors: broker.cursors,
@@ -90,7 +90,7 @@ function projectionsOf(broker: BrokerComponents): ReplicationHost['projections']
     broker.clears,
     broker.recentLeaves,
     broker.logTopics,
-    broker.archiver,
+    broker.historyWriter,
     broker.remoteReads,
     broker.replays,
     broker.registration,

@@ -2,7 +2,7 @@
 import type { Broker } from './create-broker.js'
 
 export { Membership } from './groups/membership.js'
-export type { Slice } from './history/storage/chunks.js'
+export type { Slice } from './history/values/chunks.js'
 export type { Holder } from './logins/session-admission.js'
 export { noWait, type PendingEntry } from './mqtt-sessions/operation-batcher.js'
 export {

@@ -8,7 +8,7 @@ import { accessTable } from './acl/permissions.js'
 import { groupsTable } from './groups/group-rows.js'
 import { sessionsTable } from './mqtt-sessions/session-rows.js'
 import type { OldestBacklog } from './durable/backlog.js'
-import { logHold, type LogHoldNeeds } from './history/eviction/log-hold.js'
+import { logHold, type LogHoldNeeds } from './history/writing/log-hold.js'
 import { forgottenDevicesTable } from './durable/forgotten-devices.js'
 import { presenceTable } from './presence/presence.js'
 import {

@@ -139,14 +139,14 @@ export interface ReplicationHost {
     screen(queued: readonly EntryRun[], rules: 'complete' | 'incomplete' | 'later'): EntryScreen
   }
   /** Stores the messages that are still needed after the log has dropped them. */
-  readonly archiver: {
-    /** Whether the archiver accepts no more entries until a later turn. */
+  readonly historyWriter: {
+    /** Whether the history writer accepts no more entries until a later turn. */
     readonly isBusy: boolean
     /**
-     * Archives the messages up to `upTo`, possibly only some of them.
+     * Moves the messages up to `upTo` to the history, possibly only some of them.
      * @returns the index up to which the log may be compacted; call again for the rest
      */
-    archive(upTo: LogIndex, old: OldEntries): LogIndex
+    take(upTo: LogIndex, old: OldEntries): LogIndex
   }
   /** Notes the publishers of the entries that the log drops while a merge may follow, for `describeDropped`. */
   readonly droppedPublishers: {

@@ -53,14 +53,14 @@ export class HistoryPages extends Checker implements Observer {
   /**
    * The numbers of checked cases:
    * - `due`: messages that a page had to contain;
-   * - `archived`: those of `due` that the log had already dropped;
+   * - `stored`: those of `due` that the log had already dropped;
    * - `quiet`: messages of the low-traffic topic that had to survive;
    * - `compared`: messages that a page had to contain because another server returned them;
    * - `united`: messages that only the losing side of a partition had;
    * - `gaps`: gaps that pages reported;
    * - `excluded`: limits and purges that had to remove a message.
    */
-  readonly judged = { due: 0, archived: 0, quiet: 0, compared: 0, united: 0, gaps: 0, excluded: 0 }
+  readonly judged = { due: 0, stored: 0, quiet: 0, compared: 0, united: 0, gaps: 0, excluded: 0 }
 
   /** No server has ever lacked a range of the history. */
   get isIntact(): boolean {
@@ -180,7 +180,7 @@ export class HistoryPages extends Checker implements Observer {
         if (timestamp <= low || timestamp >= high || !matchesTopic(filter, topic)) continue
         if (!had.has(key) && !this.#isKept(log, k + 1, atMs)) continue
         this.judged.due++
-        if (k < log.dropped) this.judged.archived++
+        if (k < log.dropped) this.judged.stored++
         if (!had.has(key))
           return this.accuse(
             'history is never silently short',

@@ -156,9 +156,9 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'a replay omits messages at half the retention age',
-    file: 'server/dist/core/broker/history/reading/history.js',
-    from: 'expired = archive.ages.olderThan(options.limits.retentionMs',
-    to: 'expired = archive.ages.olderThan(options.limits.retentionMs / 2',
+    file: 'server/dist/core/broker/history/scanning/history.js',
+    from: 'expired = storedHistory.ages.olderThan(options.limits.retentionMs',
+    to: 'expired = storedHistory.ages.olderThan(options.limits.retentionMs / 2',
     breaks: 'late subscribers get all requested history, in order',
   },
   {

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js'
 export const historyMutants: readonly Mutant[] = [
   {
     title: 'history returns purged messages',
-    file: 'server/dist/core/broker/history/reading/history.js',
+    file: 'server/dist/core/broker/history/scanning/history.js',
     from: 'Math.max(purged, floors?.(topic) ?? 0)',
     to: 'floors === undefined ? purged : floors(topic)',
     in: 'history',
@@ -25,9 +25,9 @@ export const historyMutants: readonly Mutant[] = [
   },
   {
     title: 'a retention count limit miscounts stored messages that another server has reported as removed',
-    file: 'server/dist/core/broker/history/reading/history.js',
-    from: 'of archive.seriesOf(topic))',
-    to: 'of archive.seriesOf(topic, row?.removedTimestamp))',
+    file: 'server/dist/core/broker/history/scanning/history.js',
+    from: 'of storedHistory.seriesOf(topic))',
+    to: 'of storedHistory.seriesOf(topic, row?.removedTimestamp))',
     in: 'history',
   },
   {
@@ -53,7 +53,7 @@ export const historyMutants: readonly Mutant[] = [
   },
   {
     title: "history queries ignore a retention policy's byte limit",
-    file: 'server/dist/core/broker/history/reading/history.js',
+    file: 'server/dist/core/broker/history/scanning/history.js',
     from: 'policy === undefined ? 0 : this.policyEnds.of(policy)',
     to: '0',
     in: 'history',
@@ -81,7 +81,7 @@ export const historyMutants: readonly Mutant[] = [
   },
   {
     title: 'an MQTT session is resumed although its backlog overflowed and lost messages',
-    file: 'server/dist/core/broker/history/loss/losses.js',
+    file: 'server/dist/core/broker/history/gaps/losses.js',
     from: 'reliableOnly ? row.removedReliableIndex',
     to: 'reliableOnly ? 0',
     in: 'mqtt',

@@ -6,7 +6,7 @@ import type { HistoryParts } from '../history/parts.js'
 
 type GapsNeeds = Pick<
   HistoryParts,
-  'archive' | 'log' | 'outbox' | 'readingRights' | 'sessions' | 'topicReaders'
+  'storedHistory' | 'log' | 'outbox' | 'readingRights' | 'sessions' | 'topicReaders'
 >
 
 export class Gaps {
@@ -46,12 +46,12 @@ export class Gaps {
    * would have received any of them.
    */
   reportSkipped(stream: Stream): void {
-    const { archive, log } = this.needs
+    const { storedHistory, log } = this.needs
     let missed = 0
     for (const [publisher, from, to] of log.skippedAt(stream.cursor))
       missed += Math.max(0, to - Math.max(from - 1, stream.had?.get(publisher) ?? 0))
     if (missed === 0) return
-    const topics = archive.skips.topicsAt(log.epochAt(stream.cursor)!, stream.cursor)
+    const topics = storedHistory.skips.topicsAt(log.epochAt(stream.cursor)!, stream.cursor)
     const clients = [...stream.clients].filter((client) =>
       mayConcern(topics, this.#interestOf(client, stream)),
     )

@@ -15,9 +15,9 @@ import { InvalidCommand } from '../common/invalid-command.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
-import type { Slice } from '../history/storage/chunks.js'
+import type { Slice } from '../history/values/chunks.js'
 import { stepBytes, type Budget, type Reader } from '../history/reading/reader.js'
-import { timestampOf } from '../history/reading/scan.js'
+import { timestampOf } from '../history/values/scan.js'
 import type { DeliveryParts } from './parts.js'
 import { RetainedReads, type RetainedRead } from './retained-reads.js'
 
@@ -156,7 +156,7 @@ export class Pages implements SessionListener {
       ...{ client, filters: command.filters, broadcasts: command.broadcasts, isBackward, isByTime: true },
       ...{ start: request.position, end: Infinity, policiesUpTo: Infinity },
     })
-    const isAhead = isCursor && start > this.#newest + 1 && !reader.isArchived(start)
+    const isAhead = isCursor && start > this.#newest + 1 && !reader.isInHistory(start)
     const isCopying = request.awaited !== undefined && reader.isAwaited(...request.awaited)
     request.isWaiting = mayWait && (isAhead || log.last === 0 || isCopying)
     if (request.isWaiting) return false

@@ -46,7 +46,7 @@ export function beginningOf(
   if (atPosition === undefined) return { ...atTime, policiesUpTo: Infinity }
   const policiesUpTo = atPosition.after
   // The request has both a time and a position, so start at the earlier one. They cannot be compared exactly if the
-  // position is in the archive, where a time resolves only to the start of a batch.
+  // position is in the history, where a time may resolve to the start of a missing range.
   return atTime.after <= atPosition.after && atPosition.after >= needs.log.base
     ? { ...atTime, policiesUpTo }
     : { ...atTime, ...atPosition, policiesUpTo, since: 0, after: Math.min(atTime.after, atPosition.after) }

@@ -4,11 +4,11 @@
  */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { isMemberTopic, topicAt, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
-import { bloomKeysOf, type TopicBloomFilter } from '../history/storage/topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '../history/values/topic-bloom-filter.js'
 import type { LoggedTopic } from '../history/storage/log-topics.js'
 import { firstStretchOf } from '../history/reading/message-expiry.js'
 import type { Reader } from '../history/reading/reader.js'
-import { lacksAny, onlyReliable, openBacklog, searchBytes } from './archived-backlog.js'
+import { lacksAny, onlyReliable, openBacklog, searchBytes } from './stored-backlog.js'
 import type { Gaps } from './gaps.js'
 import type { ControlEvents } from './control-events.js'
 import { sectionAfter, type BacklogSection } from '../durable/backlog-section.js'
@@ -49,7 +49,7 @@ const maxProbedFilters = 16
  * Bytes read from the history per stream and turn. A higher value speeds up backlogs, but slows concurrent live
  * delivery.
  */
-const archiveBytes = 65_536
+const historyBytes = 65_536
 
 export class StreamReader implements LogProjection {
   #backlogs = new WeakMap<Stream, Reader>()
@@ -62,7 +62,7 @@ export class StreamReader implements LogProjection {
   constructor(private readonly needs: StreamReaderNeeds) {}
 
   /**
-   * Discards the readers of archived backlogs when a snapshot replaces the log. Each would read up to the start of the
+   * Discards the readers of stored backlogs when a snapshot replaces the log. Each would read up to the start of the
    * old log, but the new log may start earlier.
    */
   restart(): void {
@@ -79,14 +79,14 @@ export class StreamReader implements LogProjection {
     const { log, logTopics, streams, writer, control, gaps, readingRights } = this.needs
     stream.before = stream.cursor
     this.#section = undefined
-    // A stream that reads from before the start of the log can miss changes to retained messages: the archive stores no
+    // A stream that reads from before the start of the log can miss changes to retained messages: the history stores no
     // removals, and may lack some updates.
     let hasSkippedRetained = stream.cursor < log.base
     if (stream.cursor < log.base) {
-      const canContinue = this.#readArchive(stream)
+      const canContinue = this.#readHistory(stream)
       if (stream.cursor < log.base) return canContinue
       this.#backlogs.delete(stream)
-      // Presence changes are not archived, so resend the list.
+      // The history has no presence changes, so resend the list.
       if (stream.presenceAfter !== undefined) control.sendOnline(stream)
     }
     readingRights.begin(isBehind)
@@ -210,10 +210,10 @@ export class StreamReader implements LogProjection {
   }
 
   /**
-   * Reads archived messages from before the start of the log, for a stream with one client. @returns false if it must
+   * Reads stored messages from before the start of the log, for a stream with one client. @returns false if it must
    * wait
    */
-  #readArchive(stream: Stream): boolean {
+  #readHistory(stream: Stream): boolean {
     const { log, streams, writer, gaps, topicReaders } = this.needs
     const { clients, taken, durableBacklog } = stream
     const [only] = clients
@@ -247,7 +247,7 @@ export class StreamReader implements LogProjection {
     backlog.resume()
     let buffer = new EventBuffer()
     let bytes = 0
-    const maxBytes = Math.min(archiveBytes, takeStep(stream))
+    const maxBytes = Math.min(historyBytes, takeStep(stream))
     const budget = { bytes: 0 }
     while (bytes < maxBytes) {
       const room = streams.creditOf(stream) - buffer.activities

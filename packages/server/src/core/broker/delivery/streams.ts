@@ -241,7 +241,7 @@ export class Streams implements SessionListener {
   }
 
   /**
-   * Gives each client that is behind the start of the log (`base`) a delivery stream of its own, since the archive is
+   * Gives each client that is behind the start of the log (`base`) a delivery stream of its own, since the history is
    * searched per client.
    */
   splitOffLagging(base: LogIndex): void {

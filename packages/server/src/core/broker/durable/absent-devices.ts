@@ -11,7 +11,7 @@ import { levelFive } from '../common/level-five.js'
 export interface AbsentDevicesNeeds extends CommonParts {
   readonly presence: DeviceRows
   readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
-  readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
+  readonly storedHistory: { readonly ages: { olderThan(ageMs: number): Timestamp } }
 }
 
 /** The limit of durable filters per `gone` entry, since the pending messages of each filter must be counted. */
@@ -60,7 +60,7 @@ export class AbsentDevices {
   }
 
   #awayForTooLong(): (readonly [string, Timestamp])[] {
-    const { archive, log, time, options, presence } = this.needs
+    const { storedHistory, log, time, options, presence } = this.needs
     const { backlogMs, retentionMs } = options.limits
     // A device is kept at least as long as the general retention.
     const limitMs = Math.max(backlogMs, retentionMs)
@@ -68,9 +68,10 @@ export class AbsentDevices {
     const devices: (readonly [string, Timestamp])[] = []
     let filters = 0
     for (const [device, { since, atMs, isRestored = false }] of this.#away) {
-      // For a device restored from disk, also use the archive's record of message ages. It survives restarts, so
+      // For a device restored from disk, also use the history's record of message ages. It survives restarts, so
       // frequent restarts cannot keep a device for ever.
-      const isOld = time.nowMs - atMs > limitMs || (isRestored && since <= archive.ages.olderThan(limitMs))
+      const isOld =
+        time.nowMs - atMs > limitMs || (isRestored && since <= storedHistory.ages.olderThan(limitMs))
       if (!isOld || devices.length === maxConnectionsPerEntry || filters >= maxFilters) break
       if (loggedMs - unixMsOfTimestamp(since) <= limitMs) continue
       devices.push([device, since])

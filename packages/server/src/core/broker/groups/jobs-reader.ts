@@ -8,7 +8,7 @@ import {
   type ClientId,
   type LogIndex,
 } from '@jwp/protocol'
-import { onlyReliable } from '../delivery/archived-backlog.js'
+import { onlyReliable } from '../delivery/stored-backlog.js'
 import { isPastExpiry } from '../history/reading/message-expiry.js'
 import type { Picked, Reader, ReadRequest } from '../history/reading/reader.js'
 import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'

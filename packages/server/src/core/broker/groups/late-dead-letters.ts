@@ -4,7 +4,7 @@
  * It also misses a dead letter whose topic omits the original topic for being too long. The root finds both kinds.
  */
 import { filterMatches, type LogIndex, type LogRun, type PurgeBody, type Timestamp } from '@jwp/protocol'
-import type { Slice } from '../history/storage/chunks.js'
+import type { Slice } from '../history/values/chunks.js'
 import type { GroupParts } from './parts.js'
 import { deadFilterOf } from './rows.js'
 

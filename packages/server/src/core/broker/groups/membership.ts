@@ -1,7 +1,7 @@
 /** One client's membership in one group, at the client's server: the jobs that it holds, and their outcomes. */
 import type { LogIndex, Refusal, SessionRule } from '@jwp/protocol'
 import { errorTextOf } from '@jwp/protocol/internal'
-import type { Slice } from '../history/storage/chunks.js'
+import type { Slice } from '../history/values/chunks.js'
 import { noWait, type OperationBatcher, type PendingEntry } from '../mqtt-sessions/operation-batcher.js'
 import type { ClientState } from '../common/client-state.js'
 import type { GroupRow, Operation, Settlement } from './rows.js'

@@ -1,19 +1,19 @@
-/** Builds the history: the archive, and the components that fill, evict, copy and read it. */
-import { Archive } from './storage/archive.js'
-import { Archiver } from './archiver.js'
+/** Builds the history: its store, and the components that fill, evict, copy and read it. */
+import { StoredHistory } from './storage/stored-history.js'
+import { HistoryWriter } from './writing/history-writer.js'
 import { AbsentServers } from './copying/absent-servers.js'
 import { RemoteReads } from './copying/remote-reads.js'
 import { Sources } from './copying/sources.js'
 import { Copier } from './copying/copier.js'
-import { History } from './reading/history.js'
+import { History } from './scanning/history.js'
 import { LogTopics } from './storage/log-topics.js'
-import { DroppedPublishers } from './loss/dropped-publishers.js'
-import { Losses } from './loss/losses.js'
+import { DroppedPublishers } from './gaps/dropped-publishers.js'
+import { Losses } from './gaps/losses.js'
 import type { HistoryFiles } from './segments/files.js'
 import { MemoryFiles } from './segments/memory-files.js'
-import type { HistoryStore } from './storage/store.js'
+import type { HistoryStore } from './values/chunk-store.js'
 import { StoreFiles } from './storage/store-files.js'
-import type { ArchiveParts } from './archive-parts.js'
+import type { StorageParts } from './storage/parts.js'
 
 /** Where the history is kept. With neither, it stays in memory. */
 export interface HistoryDisk {
@@ -21,21 +21,25 @@ export interface HistoryDisk {
   readonly historyFiles?: HistoryFiles
 }
 
-type Needs = Omit<ArchiveParts, 'archive' | 'logTopics'> & { readonly historyDisk: HistoryDisk | undefined }
+type Needs = Omit<StorageParts, 'storedHistory' | 'logTopics'> & {
+  readonly historyDisk: HistoryDisk | undefined
+}
 
 export function createHistory(needs: Needs) {
   const { policies, log, outbox, historyDisk: { history: store, historyFiles } = {} } = needs
   const files = historyFiles ?? (store === undefined ? new MemoryFiles(true) : new StoreFiles(store))
-  const archive = new Archive(files, policies, (info) => outbox.report({ event: 'warning', info }))
+  const storedHistory = new StoredHistory(files, policies, (info) =>
+    outbox.report({ event: 'warning', info }),
+  )
   const logTopics = new LogTopics(log, needs.persistent.voids)
-  const base = { ...needs, archive, logTopics }
+  const base = { ...needs, storedHistory, logTopics }
   const losses: Losses = new Losses({ ...base, expected: () => copier.expected })
   const history = new History(base)
-  const archiver = new Archiver({ ...base, losses, history })
+  const historyWriter = new HistoryWriter({ ...base, losses, history })
   const absent = new AbsentServers(base)
   const sources = new Sources({ ...base, onRead: (link, request) => remoteReads.serve(link, request) })
   const remoteReads: RemoteReads = new RemoteReads({ ...base, history, losses, sources, absent })
-  const copier = new Copier({ ...base, archiver, history, losses, sources, absent, remoteReads })
+  const copier = new Copier({ ...base, historyWriter, history, losses, sources, absent, remoteReads })
   const droppedPublishers = new DroppedPublishers(base)
-  return { archive, logTopics, losses, droppedPublishers, archiver, copier, history, remoteReads }
+  return { storedHistory, logTopics, losses, droppedPublishers, historyWriter, copier, history, remoteReads }
 }

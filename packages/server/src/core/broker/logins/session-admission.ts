@@ -5,7 +5,7 @@
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { levelFive } from '../common/level-five.js'
-import { lacksAny, onlyReliable, openBacklog } from '../delivery/archived-backlog.js'
+import { lacksAny, onlyReliable, openBacklog } from '../delivery/stored-backlog.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 import { keepResendsMs } from '../mqtt-sessions/persistent-sessions.js'
 import { formerName, isShared, inFlightIndexes, type FormerRow, type WillRow } from '../mqtt-sessions/rows.js'
@@ -47,9 +47,11 @@ export class SessionAdmission {
    * clock, since log time can jump ahead.
    */
   keepsResends(key: string): boolean {
-    const { persistent, archive, levelGate } = this.needs
+    const { persistent, storedHistory, levelGate } = this.needs
     const { resendsUntil = 0 } = persistent.sessions.get(key) ?? {}
-    return resendsUntil > archive.ages.olderThan(keepResendsMs) && levelGate.open(levelFive) === undefined
+    return (
+      resendsUntil > storedHistory.ages.olderThan(keepResendsMs) && levelGate.open(levelFive) === undefined
+    )
   }
 
   /**

@@ -10,7 +10,7 @@ import {
 import type { ClientState, Member, NumberedSession } from '../common/client-state.js'
 import { deniedList, type PresenceRights } from '../delivery/presence-rights.js'
 import type { MessageKinds } from '../delivery/stream.js'
-import { clipToKept } from '../delivery/archived-backlog.js'
+import { clipToKept } from '../delivery/stored-backlog.js'
 import type { Backlog, DeliveryStart } from '../durable/backlog.js'
 import { onlineList } from '../presence/online-list.js'
 import { isNumbered, type LoginRequest } from '../common/login-request.js'

@@ -13,7 +13,7 @@ export function finish<Result>(job: Job<Result>): Result {
 }
 
 /**
- * The most messages and archive rows that one query may read, enough for a log of the default size. Beyond that the
+ * The most messages and history rows that one query may read, enough for a log of the default size. Beyond that the
  * query uses index totals, so that a large backlog cannot make it time out.
  */
 export const maxReads = 250_000

@@ -1,6 +1,6 @@
 /**
  * Keeps purged messages out of backups and `jwp log`. A purged message stays in the log until compaction, and in the
- * archive until the next expiry pass. Only payloads are replaced, so entries keep their indexes and sequence numbers.
+ * history until the next expiry pass. Only payloads are replaced, so entries keep their indexes and sequence numbers.
  *
  * An instance applies only the purges that existed when it was created. A backup does not contain later purges, so
  * after a restore their messages would be visible, but without payloads.
@@ -11,16 +11,16 @@ import { conflictsTopic, deniedWillsTopic } from '../common/message-codec.js'
 import type { Purges } from '../retention/purges.js'
 import { decodeChange, encodeChange } from '../retention/retained-merge.js'
 import type { Retained } from '../retention/retained.js'
-import type { ArchiveParts } from '../history/archive-parts.js'
-import { emptyState, type ArchiveState } from '../history/storage/state.js'
-import { decodeSlices } from '../history/storage/chunks.js'
-import type { History } from '../history/reading/history.js'
-import type { AgeMark } from '../history/storage/message-ages.js'
-import type { Chunk } from '../history/storage/store.js'
+import type { StorageParts } from '../history/storage/parts.js'
+import { emptyState, type HistoryState } from '../history/storage/state.js'
+import { decodeSlices } from '../history/values/chunks.js'
+import type { History } from '../history/scanning/history.js'
+import type { AgeMark } from '../history/values/message-ages.js'
+import type { Chunk } from '../history/values/chunk-store.js'
 import { OperationRedaction, type OperationRedactionNeeds } from './operation-redaction.js'
 
 export interface RedactionNeeds
-  extends OperationRedactionNeeds, Pick<ArchiveParts, 'archive' | 'clusterLevel'> {
+  extends OperationRedactionNeeds, Pick<StorageParts, 'storedHistory' | 'clusterLevel'> {
   readonly history: Pick<History, 'agesForCopy'>
   readonly purges: Pick<Purges, 'frozen' | 'rows'>
   readonly retained: Pick<Retained, 'matching'>
@@ -32,7 +32,7 @@ const space = 0x20
 
 export class Redaction {
   /**
-   * Whether a backup must include the history's metadata even if the archive is empty. Without the message ages in it,
+   * Whether a backup must include the history's metadata even if it has no messages. Without the message ages in it,
    * expired messages would count as new after a restore.
    */
   readonly needsState: boolean
@@ -48,9 +48,9 @@ export class Redaction {
   readonly #retained = new Map<string | undefined, Timestamp>()
 
   constructor(private readonly needs: RedactionNeeds) {
-    const { archive, clusterLevel, history, purges, retained } = needs
+    const { storedHistory, clusterLevel, history, purges, retained } = needs
     this.needsState = clusterLevel.inLog >= levelOfHistory && history.agesForCopy !== undefined
-    this.#ages = archive.ages.marks
+    this.#ages = storedHistory.ages.marks
     this.#purges = purges.frozen()
     this.#operations = new OperationRedaction(needs, this.#purges)
     for (const [filter, { before }] of purges.rows) {
@@ -101,7 +101,7 @@ export class Redaction {
 
   /** The history's state with current message ages. The stored ages date from the last write. */
   ofState(state: unknown = emptyState): unknown {
-    return { ...(state as ArchiveState), ages: this.#ages }
+    return { ...(state as HistoryState), ages: this.#ages }
   }
 
   #bodyOf(run: LogRun, k: number): Uint8Array {

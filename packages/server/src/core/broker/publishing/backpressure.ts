@@ -4,7 +4,7 @@ import type { ClientState } from '../common/client-state.js'
 import type { SessionParts } from '../sessions/parts.js'
 
 interface BackpressureNeeds extends SessionParts {
-  readonly archive: { readonly store: { readonly spareBytes: number } }
+  readonly storedHistory: { readonly store: { readonly spareBytes: number } }
   readonly logMemory: Pick<LogMemory, 'load'>
 }
 
@@ -14,7 +14,7 @@ const queueLimitBytes = 33_554_432
 
 /**
  * While another server lags, publishers pause once the log exceeds `lagFactor` times `--retention-bytes`, plus
- * `lagBytes`. If only archiving lags, the factor is 1, since a longer log would cost memory and restart time.
+ * `lagBytes`. If only the history lags, the factor is 1, since a longer log would cost memory and restart time.
  */
 const lagFactor = 2
 const lagBytes = 33_554_432
@@ -57,12 +57,12 @@ export class Backpressure {
    * @param share scales the tolerated excess
    */
   #isLagging(share: number): boolean {
-    const { archive, persistence, log, options, retention } = this.needs
+    const { storedHistory, persistence, log, options, retention } = this.needs
     const factor = retention.isBehind ? 1 : lagFactor
     const excess = (log.bytes - factor * options.limits.retentionBytes) / share
     return (
       persistence.isBehind ||
-      (excess > minLagBytes && excess > Math.min(lagBytes, archive.store.spareBytes * lagShare))
+      (excess > minLagBytes && excess > Math.min(lagBytes, storedHistory.store.spareBytes * lagShare))
     )
   }
 }

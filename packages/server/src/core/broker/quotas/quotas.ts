@@ -42,7 +42,7 @@ export interface QuotasNeeds extends QuotaNeeds {
   readonly presence: { readonly usage: Usage }
   readonly publisherOwners: { readonly usage: Usage }
   readonly directory: { readonly size: number }
-  readonly archive: { readonly topics: { readonly heapBytes: number } }
+  readonly storedHistory: { readonly topics: { readonly heapBytes: number } }
 }
 
 export type Quotas = ReturnType<typeof createQuotas>
@@ -73,7 +73,7 @@ export function createQuotas(needs: QuotasNeeds) {
       },
       needs,
     )
-  const [users, archived] = [new Usage(), new Usage()]
+  const [users, stored] = [new Usage(), new Usage()]
   const byMemory = '(--quota-memory)'
   return {
     // With a small limit, nothing is reserved for other users: a server limited to ten clients accepts ten anonymous
@@ -144,8 +144,8 @@ export function createQuotas(needs: QuotasNeeds) {
     historyTopics: quota(
       ['history-topics', 'bytes', `memory for the history's topics ${byMemory}`],
       () => {
-        archived.set(unknownOwner, needs.archive.topics.heapBytes)
-        return archived
+        stored.set(unknownOwner, needs.storedHistory.topics.heapBytes)
+        return stored
       },
       () => heapFor('history', options),
     ),

@@ -7,7 +7,7 @@ import { encodeClearOf } from './retained-merge.js'
 export interface RetainedExpiryNeeds extends CommonParts {
   readonly retained: Pick<Retained, 'expiring'>
   /** Message ages by the monotonic clock, so that a wall clock that jumps ahead clears nothing early. */
-  readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
+  readonly storedHistory: { readonly ages: { olderThan(ageMs: number): Timestamp } }
 }
 
 const checkEveryMs = 1_000
@@ -25,14 +25,14 @@ export class RetainedExpiry {
   constructor(private readonly needs: RetainedExpiryNeeds) {}
 
   tick(): void {
-    const { time, retained, archive, wallClock, levelGate, ownEntries, platform } = this.needs
+    const { time, retained, storedHistory, wallClock, levelGate, ownEntries, platform } = this.needs
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     this.#nextMs = time.nowMs + Math.max(checkEveryMs, retained.expiring.size / rowsPerMs)
     if (levelGate.needsOperator('retained')) return
     let clears = 0
     for (const [{ topic, timestamp }, lifetimeMs] of retained.expiring) {
       if (unixMsOfTimestamp(timestamp) + lifetimeMs > wallClock.hybridMs) continue
-      if (timestamp > archive.ages.olderThan(lifetimeMs)) continue
+      if (timestamp > storedHistory.ages.olderThan(lifetimeMs)) continue
       if (clears++ === maxClears || levelGate.open('retained') !== undefined) break
       this.#isInFlight = true
       ownEntries.publish('retained', encodeClearOf({ topic, timestamp }, platform))

@@ -50,7 +50,7 @@ export class Screening implements Screens {
   constructor(private readonly needs: ScreeningNeeds) {}
 
   get isBusy(): boolean {
-    return this.needs.archive.isWriting
+    return this.needs.storedHistory.isWriting
   }
 
   hasRules(): boolean {

@@ -12,7 +12,7 @@ import type { LogParts } from './parts.js'
 const dropEveryMs = 1_000
 /** The compaction interval while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
-/** Limits the bytes dropped per turn, since dropped entries must be archived. */
+/** Limits the bytes dropped per turn, since they must go to the history. */
 const stepBytes = 524_288
 /**
  * The most bytes dropped per step on a disk, chosen to fit the log's cache. Each step costs an fsync, so steps grow to
@@ -54,14 +54,14 @@ export class Retention implements LogFollower {
     this.needs.host.droppedPublishers.forget()
   }
 
-  /** Whether more entries are due for compaction than could be archived so far. */
+  /** Whether more entries are due for compaction than the history could take so far. */
   get isBehind(): boolean {
     return this.#hasMore
   }
 
   get isDue(): boolean {
     const { time, host } = this.needs
-    return time.nowMs >= this.#nextDropMs || (this.#hasMore && !host.archiver.isBusy)
+    return time.nowMs >= this.#nextDropMs || (this.#hasMore && !host.historyWriter.isBusy)
   }
 
   tick(): void {
@@ -74,7 +74,7 @@ export class Retention implements LogFollower {
    */
   nextDeadlineMs(): number | undefined {
     const { time, host } = this.needs
-    if (this.#hasMore && !host.archiver.isBusy) return time.nowMs
+    if (this.#hasMore && !host.historyWriter.isBusy) return time.nowMs
     return host.publishers.backpressured() > 0 ? this.#nextDropMs : undefined
   }
 
@@ -108,11 +108,11 @@ export class Retention implements LogFollower {
     }
     const { keepsLog } = this.needs.unreachable
     const { upTo, isAll } = this.#nextStep(keepsLog ? nothingOld : old)
-    const archived = host.archiver.archive(upTo, old)
-    this.#hasMore = !isAll || archived < upTo
-    if (keepsLog) host.droppedPublishers.record(archived)
+    const stored = host.historyWriter.take(upTo, old)
+    this.#hasMore = !isAll || stored < upTo
+    if (keepsLog) host.droppedPublishers.record(stored)
     else host.droppedPublishers.forget()
-    persistence.dropped(log.dropTo(archived))
+    persistence.dropped(log.dropTo(stored))
     this.#ages.dropTo(log.base)
     projections.settle(log.base)
   }

@@ -39,7 +39,7 @@ export const erasureOf = (name: string): FileChange[] => [
   { does: 'remove', name },
 ]
 
-/** Removes a folder of either format, if it exists. Its messages are overwritten, since a later purge may cover them. */
+/** Removes a history folder, if it exists. Its messages are overwritten, since a later purge may cover them. */
 export async function eraseFolder({ path, sync }: HistoryOptions, name: string): Promise<void> {
   const folder = join(path, name)
   if (!existsSync(folder)) return

@@ -1,20 +1,20 @@
 /** Copies the history that this server lacks from the others: newest first, one request at a time. */
 import { lineageEnd, type LinkId, type LogIndex, type ServerMessage, type ServerStatus } from '@jwp/protocol'
 import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/services.js'
-import type { Archiver } from '../archiver.js'
-import type { Slice } from '../storage/chunks.js'
+import type { HistoryWriter } from '../writing/history-writer.js'
+import type { Slice } from '../values/chunks.js'
 import type { AbsentServers } from './absent-servers.js'
 import type { RemoteReads } from './remote-reads.js'
-import type { Losses } from '../loss/losses.js'
-import { rangesOf, union, within, without, type Range } from '../storage/ranges.js'
+import type { Losses } from '../gaps/losses.js'
+import { rangesOf, union, within, without, type Range } from '../values/ranges.js'
 import { slicesIn, importPart, type Part } from './parts.js'
 import { noOffer, type Sources } from './sources.js'
-import type { ArchiveParts } from '../archive-parts.js'
-import type { History } from '../reading/history.js'
-import type { AgeMark } from '../storage/message-ages.js'
+import type { StorageParts } from '../storage/parts.js'
+import type { History } from '../scanning/history.js'
+import type { AgeMark } from '../values/message-ages.js'
 
-export interface CopierNeeds extends ArchiveParts {
-  readonly archiver: Pick<Archiver, 'capacity' | 'disk' | 'isBusy' | 'write'>
+export interface CopierNeeds extends StorageParts {
+  readonly historyWriter: Pick<HistoryWriter, 'capacity' | 'disk' | 'isBusy' | 'write'>
   readonly losses: Pick<Losses, 'holes' | 'missing'>
   readonly history: Pick<History, 'agesForCopy'>
   readonly sources: Sources
@@ -84,15 +84,15 @@ export class Copier implements TreeListener {
   }
 
   get status(): NonNullable<ServerStatus['history']> {
-    const { archive, archiver, losses } = this.needs
-    const { bytes, count: messages } = archive.topics
-    const { disk } = archiver
+    const { storedHistory, historyWriter, losses } = this.needs
+    const { bytes, count: messages } = storedHistory.topics
+    const { disk } = historyWriter
     const left = entriesIn(this.#coming)
     const toCopy = left === 0 ? 0 : left / (left + (this.#progress?.entries ?? 0))
     return {
       bytes,
       messages,
-      capacity: Math.floor(archiver.capacity),
+      capacity: Math.floor(historyWriter.capacity),
       toCopy,
       missing: losses.missing.length,
       ...(disk && { disk }),
@@ -135,7 +135,7 @@ export class Copier implements TreeListener {
 
   /** Runs before delivery, so that waiting readers continue in the same turn. */
   advance(): void {
-    const { time, policies, archiver, commit, absent, remoteReads } = this.needs
+    const { time, policies, historyWriter, commit, absent, remoteReads } = this.needs
     this.#isAwaiting = absent.mayReturn(true)
     remoteReads.advance()
     if (commit.applied >= this.#caughtUpAt) this.#caughtUpAt = 0
@@ -146,14 +146,14 @@ export class Copier implements TreeListener {
       this.#foreign = union(this.#foreign, this.#view.news)
       this.#sources.flood({ type: 'HISTORY_NEWS', foreign: this.#foreign })
     }
-    if (this.#isWriteDue && !archiver.isBusy && time.nowMs >= this.#nextWriteMs) this.#write()
+    if (this.#isWriteDue && !historyWriter.isBusy && time.nowMs >= this.#nextWriteMs) this.#write()
     if (this.#hasRequest && time.nowMs >= this.#nextRequestMs) this.#ask()
     this.#report()
   }
 
   nextDeadlineMs(): number | undefined {
-    const { time, archiver } = this.needs
-    if (this.#isWriteDue && !archiver.isBusy) return Math.max(time.nowMs, this.#nextWriteMs)
+    const { time, historyWriter } = this.needs
+    if (this.#isWriteDue && !historyWriter.isBusy) return Math.max(time.nowMs, this.#nextWriteMs)
     const askMs = this.#hasRequest ? Math.max(time.nowMs, this.#nextRequestMs) : Infinity
     const nextMs = Math.min(askMs, this.#request?.untilMs ?? Infinity, this.needs.absent.nextChangeMs)
     return nextMs === Infinity ? undefined : nextMs
@@ -164,13 +164,13 @@ export class Copier implements TreeListener {
    * neighbours yet.
    */
   get #view(): { readonly lacking: Range[]; readonly news: Range[] } {
-    const { archive, log, losses } = this.needs
-    const key = [archive.coverage, this.#foreign, log.base, log.lastEpoch]
+    const { storedHistory, log, losses } = this.needs
+    const key = [storedHistory.coverage, this.#foreign, log.base, log.lastEpoch]
     if (this.#cache?.key.every((value, k) => value === key[k]) === true) return this.#cache
     const ours = rangesOf(log.lineage, 0, Infinity)
-    const lacking = [...losses.holes, ...without(this.#foreign, [...ours, ...archive.coverage])]
+    const lacking = [...losses.holes, ...without(this.#foreign, [...ours, ...storedHistory.coverage])]
     this.#surveyed = within(this.#surveyed, lacking)
-    this.#cache = { key, lacking, news: without(archive.coverage, [...ours, ...this.#foreign]) }
+    this.#cache = { key, lacking, news: without(storedHistory.coverage, [...ours, ...this.#foreign]) }
     return this.#cache
   }
 
@@ -199,11 +199,13 @@ export class Copier implements TreeListener {
 
   /**
    * Whether it is time to ask other servers which history they have, or to fetch some. Nothing is fetched during an
-   * archive write, so that archiving the local log is not starved.
+   * history write, so that the log's own messages are not kept waiting.
    */
   get #hasRequest(): boolean {
     if (this.#request !== undefined || this.#view.lacking.length === 0) return false
-    return this.#isSurveyDue || (!this.needs.archiver.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
+    return (
+      this.#isSurveyDue || (!this.needs.historyWriter.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
+    )
   }
 
   /**
@@ -211,9 +213,9 @@ export class Copier implements TreeListener {
    * be readable here.
    */
   #adoptAges(): void {
-    const { archive, log, snapshotInstall } = this.needs
+    const { storedHistory, log, snapshotInstall } = this.needs
     if (this.#parentAges === undefined || this.#caughtUpAt > 0 || snapshotInstall.isWaiting) return
-    archive.ages.add(this.#parentAges.filter(([upTo]) => upTo <= log.lastTimestamp))
+    storedHistory.ages.add(this.#parentAges.filter(([upTo]) => upTo <= log.lastTimestamp))
     this.#parentAges = undefined
   }
 
@@ -280,21 +282,21 @@ export class Copier implements TreeListener {
   }
 
   /**
-   * The topics to leave out when copying this range, which are recorded as lost in it. If the archive is nearly full,
+   * The topics to leave out when copying this range, which are recorded as lost in it. If the history is nearly full,
    * these are topics from which it has already evicted newer messages.
    */
   #omitFrom({ epoch, from, to, toTimestamp }: Range): string[] {
-    const { archive, archiver, log } = this.needs
-    if (archive.topics.bytes < 0.9 * archiver.capacity) return []
+    const { storedHistory, historyWriter, log } = this.needs
+    if (storedHistory.topics.bytes < 0.9 * historyWriter.capacity) return []
     const index = log.epochAt(to) === epoch ? to : 0
-    const rows = [...archive.topics.withRemovals]
+    const rows = [...storedHistory.topics.withRemovals]
       .filter((row) => row.removedTimestamp >= toTimestamp && row.removedReliableIndex >= index)
       .sort((a, b) => b.bytes - a.bytes)
       .slice(0, maxOmitted)
 
     for (const { topic, removedIn } of rows)
       if (index > 0 && !removedIn.some(([after, upTo]) => after <= from && to <= upTo))
-        archive.topics.markRemoved(topic, { index, timestamp: toTimestamp, intervals: [[from, to]] })
+        storedHistory.topics.markRemoved(topic, { index, timestamp: toTimestamp, intervals: [[from, to]] })
     return rows.map(({ topic }) => topic)
   }
 
@@ -307,16 +309,16 @@ export class Copier implements TreeListener {
   }
 
   #write(): void {
-    const { archive, archiver } = this.needs
+    const { storedHistory, historyWriter } = this.needs
     for (const [part, slices] of this.#received)
-      if (within([part.range], archive.coverage).length === 0) importPart(this.needs, part, slices)
+      if (within([part.range], storedHistory.coverage).length === 0) importPart(this.needs, part, slices)
     if (this.#progress !== undefined) {
       this.#progress.entries += entriesIn(this.#receivedRanges)
       this.#progress.bytes += this.#receivedBytes
     }
     this.#received = []
     this.#receivedBytes = 0
-    archiver.write()
+    historyWriter.write()
   }
 
   #report(): void {

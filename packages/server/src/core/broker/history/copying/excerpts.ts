@@ -3,12 +3,12 @@
  * one server or merged from several.
  */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
-import type { ArchiveParts } from '../archive-parts.js'
-import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../storage/chunks.js'
-import type { History } from '../reading/history.js'
-import type { Losses, Lost } from '../loss/losses.js'
-import { unbounded } from '../reading/scan.js'
-import type { Interval } from '../storage/intervals.js'
+import type { StorageParts } from '../storage/parts.js'
+import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../values/chunks.js'
+import type { History } from '../scanning/history.js'
+import type { Losses, Lost } from '../gaps/losses.js'
+import { unbounded } from '../values/scan.js'
+import type { Interval } from '../values/intervals.js'
 
 export type ExcerptRequest = Omit<ServerMessageOf<'HISTORY_READ'>, 'nonce' | 'type'>
 type EncodedExcerpt = Omit<ServerMessageOf<'HISTORY_EXCERPT'>, 'nonce' | 'type'>
@@ -21,7 +21,7 @@ export interface Excerpt extends Lost {
   readonly isProvisional: boolean
 }
 
-export interface ExcerptNeeds extends ArchiveParts {
+export interface ExcerptNeeds extends StorageParts {
   readonly history: History
   readonly losses: Losses
 }

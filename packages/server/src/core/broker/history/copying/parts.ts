@@ -1,14 +1,15 @@
-/** Exports a bounded part of an archived range, and imports it elsewhere. */
+/** Exports a bounded part of a stored range, and imports it elsewhere. */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
-import { extentsWithin, unbounded } from '../segments/extents.js'
+import { extentsWithin } from '../segments/extents.js'
+import { unbounded } from '../values/scan.js'
 import { scanPages } from '../segments/lookups.js'
-import type { Archive } from '../storage/archive.js'
-import { chunksOf, decodeSlices, inLogOrder, lastOf, slicesAfter, type Slice } from '../storage/chunks.js'
+import type { StoredHistory } from '../storage/stored-history.js'
+import { chunksOf, decodeSlices, inLogOrder, lastOf, slicesAfter, type Slice } from '../values/chunks.js'
 import { later, origin } from '../loss/expiry-marks.js'
-import { within, type Range } from '../storage/ranges.js'
+import { within, type Range } from '../values/ranges.js'
 import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
-import type { ArchiveParts } from '../archive-parts.js'
-import type { Loss } from '../loss/lost-topics.js'
+import type { StorageParts } from '../storage/parts.js'
+import type { Loss } from '../values/lost-topics.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 
@@ -23,14 +24,18 @@ const maxMarks = 16_384
 
 /**
  * Exports as much of the wanted history range as fits in one transfer, starting from its newest end. Returns undefined
- * if the archive lacks that end, or the data is damaged.
+ * if the history lacks that end, or the data is damaged.
  */
-export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<string>): Part | undefined {
-  const whole = within(archive.coverage, [wanted]).at(-1)
+export function exportPart(
+  storedHistory: StoredHistory,
+  wanted: Range,
+  omit: ReadonlySet<string>,
+): Part | undefined {
+  const whole = within(storedHistory.coverage, [wanted]).at(-1)
   if (whole?.to !== wanted.to) return undefined
-  const { layout } = archive
-  const [slices, cut] = newestIn(archive, whole, omit)
-  if (archive.layout !== layout) return undefined
+  const { layout } = storedHistory
+  const [slices, cut] = newestIn(storedHistory, whole, omit)
+  if (storedHistory.layout !== layout) return undefined
   const { from, fromTimestamp } = cut ?? whole
   const range = {
     ...whole,
@@ -38,12 +43,12 @@ export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<st
     fromTimestamp: Math.min(fromTimestamp, (slices[0]?.run.firstTimestamp ?? Infinity) - 1),
     toTimestamp: Math.max(whole.toTimestamp, slices.at(-1)?.run.lastTimestamp ?? 0),
   }
-  return { ...lossesIn(archive, range), chunks: chunksOf(slices).map(([, content]) => content) }
+  return { ...lossesIn(storedHistory, range), chunks: chunksOf(slices).map(([, content]) => content) }
 }
 
 /** The range's newest messages in log order, and the position before them if the range has more. */
 function newestIn(
-  { store: { segments } }: Archive,
+  { store: { segments } }: StoredHistory,
   { epoch, from, to }: Range,
   omit: ReadonlySet<string>,
 ): [Slice[], Pick<Range, 'from' | 'fromTimestamp'>?] {
@@ -74,12 +79,12 @@ function newestIn(
  * The loss records for a range. They are read together with its messages, since the source keeps evicting during a
  * copy.
  */
-function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
+function lossesIn(storedHistory: StoredHistory, range: Range): Omit<Part, 'chunks'> {
   const removed: [string, Loss][] = []
-  const forgotten = archive.forgotten.copy()
+  const forgotten = storedHistory.forgotten.copy()
   let others = origin
   const removedReliable: [string, LogIndex][] = []
-  for (const row of archive.topics.withRemovals) {
+  for (const row of storedHistory.topics.withRemovals) {
     const {
       topic,
       removedIndex: index,
@@ -96,14 +101,14 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
       forgotten.add(topic, { index, timestamp, intervals }, removedReliableIndex)
     }
   }
-  const { rows } = archive.forgotten
+  const { rows } = storedHistory.forgotten
   const tracked = forgotten.tracked.slice(0, maxMarks)
   const isInRange = ([epoch, index]: Skip | SkipOrigin | SkipTopics): boolean =>
     epoch === range.epoch && index > range.from && index <= range.to
-  const skipOrigins = archive.skips.origins
+  const skipOrigins = storedHistory.skips.origins
     .filter(isInRange)
     .map(([, index, ranges]) => [index, ranges] as const)
-  const skipTopics = archive.skips.topics
+  const skipTopics = storedHistory.skips.topics
     .filter(isInRange)
     .map(([, index, topics]) => [index, topics] as const)
   return {
@@ -113,13 +118,13 @@ function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
     ...(tracked.length > 0 && { tracked }),
     ...(removedReliable.length > 0 && { removedReliable }),
     byName: forgotten.byName,
-    untracked: Math.max(archive.untracked, others.timestamp),
-    skips: archive.skips.rows
+    untracked: Math.max(storedHistory.untracked, others.timestamp),
+    skips: storedHistory.skips.rows
       .filter(isInRange)
       .map(([, index, publisher, from, to]) => ({ index, publisher, from, to })),
     ...(skipOrigins.length > 0 && { skipOrigins }),
     ...(skipTopics.length > 0 && { skipTopics }),
-    ages: archive.ages.marks,
+    ages: storedHistory.ages.marks,
   }
 }
 
@@ -142,30 +147,30 @@ export function slicesIn({ range, chunks }: Part, wanted: Range): Slice[] | unde
   }
 }
 
-/** Stages a copied part for writing. Its range must not be in the archive yet. */
+/** Stages a copied part for writing. Its range must not be in the history yet. */
 export function importPart(
-  { archive, log, policies }: ArchiveParts,
+  { storedHistory, log, policies }: StorageParts,
   part: Part,
   slices: readonly Slice[],
 ): void {
   const { epoch, to, toTimestamp } = part.range
   const kept = slices.flatMap((slice) => slicesAfter([slice], policies.purgedUpTo(slice.run.topic)))
-  archive.add(part.range, kept, 'elsewhere')
-  archive.isImporting = true
+  storedHistory.add(part.range, kept, 'elsewhere')
+  storedHistory.isImporting = true
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
   const reliable = new Map(part.removedReliable)
   for (const [topic, { index, timestamp, intervals }] of part.removed)
-    archive.topics.markRemoved(
+    storedHistory.topics.markRemoved(
       topic,
       { index: Math.min(index, end.index), timestamp: Math.min(timestamp, end.timestamp), intervals },
       Math.min(reliable.get(topic) ?? index, index, end.index),
     )
-  archive.forgotten.merge(part.forgotten, part.tracked, end, part.byName)
-  archive.untracked = Math.max(archive.untracked, Math.min(part.untracked, toTimestamp))
-  archive.skips.add(
+  storedHistory.forgotten.merge(part.forgotten, part.tracked, end, part.byName)
+  storedHistory.untracked = Math.max(storedHistory.untracked, Math.min(part.untracked, toTimestamp))
+  storedHistory.skips.add(
     part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]),
     part.skipOrigins?.map((origin) => [epoch, ...origin]),
     part.skipTopics?.map((topics) => [epoch, ...topics]),
   )
-  archive.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))
+  storedHistory.ages.add(part.ages.filter(([upTo]) => upTo <= log.lastTimestamp))
 }

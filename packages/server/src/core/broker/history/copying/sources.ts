@@ -1,14 +1,14 @@
 /** Finds ranges of history in the tree and fetches them, for this server and on behalf of its neighbours. */
 import type { LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import type { Archive } from '../storage/archive.js'
-import { union, type Range } from '../storage/ranges.js'
+import type { StoredHistory } from '../storage/stored-history.js'
+import { union, type Range } from '../values/ranges.js'
 import { exportPart, type Part } from './parts.js'
 import type { CommonParts } from '../../common/parts.js'
 
 export interface SourcesNeeds extends Pick<CommonParts, 'links' | 'options' | 'time'> {
-  readonly archive: Archive
+  readonly storedHistory: StoredHistory
   /**
-   * On while this server's data may include writes that the cluster's ACLs or bans reject. The archive is offered to no
+   * On while this server's data may include writes that the cluster's ACLs or bans reject. The history is offered to no
    * other server meanwhile.
    */
   readonly quarantine: { readonly isOn: boolean }
@@ -106,9 +106,9 @@ export class Sources {
 
   /** @returns whether the message is a history request or reply from a neighbour */
   handle(link: LinkId, message: ServerMessage): boolean {
-    const { archive, links, quarantine, time } = this.needs
+    const { storedHistory, links, quarantine, time } = this.needs
     if (!this.#offers.has(link)) return false
-    const own = mediumOf(archive.files.isVolatile !== true)
+    const own = mediumOf(storedHistory.files.isVolatile !== true)
     if (message.type === 'HISTORY_QUERY') {
       const { nonce } = message
       this.survey((offer) => {
@@ -116,7 +116,7 @@ export class Sources {
           type: 'HISTORY_RANGES',
           nonce,
           ...offer,
-          [own]: union(offer[own], quarantine.isOn ? [] : archive.coverage),
+          [own]: union(offer[own], quarantine.isOn ? [] : storedHistory.coverage),
         })
       }, link)
     } else if (message.type === 'HISTORY_RANGES') {
@@ -125,8 +125,8 @@ export class Sources {
     } else if (message.type === 'HISTORY_FETCH') {
       const { nonce, range, disk, omit } = message
       const reply = (part?: Part): void => this.reply(link, { type: 'HISTORY_PART', nonce, part })
-      const mayServe = own === mediumOf(disk) && !quarantine.isOn && !archive.isScreening
-      const part = mayServe ? exportPart(archive, range, new Set(omit)) : undefined
+      const mayServe = own === mediumOf(disk) && !quarantine.isOn && !storedHistory.isScreening
+      const part = mayServe ? exportPart(storedHistory, range, new Set(omit)) : undefined
       if (part === undefined) this.fetch(message, reply, link)
       else {
         this.servesUntilMs = time.nowMs + nextFetchWithinMs

@@ -1,9 +1,9 @@
-/** Decides which of the messages that leave the log enter the archive, and records the others as removed. */
+/** Decides which of the messages that leave the log enter the history, and records the others as removed. */
 import { entryOverheadBytes } from '../../../replication/services.js'
 import type { LossCause } from '../../common/loss-ledger.js'
-import type { ArchiveParts } from '../archive-parts.js'
+import type { StorageParts } from '../storage/parts.js'
 import type { ClassifiedSlice } from '../segments/record.js'
-import { countIn, inChunks, lastOf, slicesAfter, type Slice } from '../storage/chunks.js'
+import { countIn, inChunks, lastOf, slicesAfter, type Slice } from '../values/chunks.js'
 import type { Eviction } from './eviction.js'
 import { amountOf, intervalOf, type Removals } from './removals.js'
 import type { Rules, Span } from './rules.js'
@@ -17,7 +17,7 @@ export class Admission {
   readonly #newer = new Map<string, Totals>()
 
   constructor(
-    private readonly needs: ArchiveParts,
+    private readonly needs: StorageParts,
     private readonly rules: Rules,
     private readonly eviction: Pick<Eviction, 'admission' | 'hasAnySpace' | 'room'>,
     private readonly removals: Removals,
@@ -28,7 +28,7 @@ export class Admission {
    * @returns the messages to keep, in log order
    */
   keep(slices: readonly Slice[]): ClassifiedSlice[] {
-    const { archive, logTopics } = this.needs
+    const { storedHistory, logTopics } = this.needs
     const { rules, eviction } = this
     const { hasAnySpace } = eviction
     const totalsOf = (topic: string): Totals => logTopics.totalsOf(topic)
@@ -36,7 +36,7 @@ export class Admission {
     for (const slice of this.removals.withoutFlood(slices, rules, eviction.room())) {
       const { run, index } = slice
       const topic = run.topic ?? ''
-      const isAdmitted = hasAnySpace && (archive.topics.all.get(topic)?.count ?? 0) > 0
+      const isAdmitted = hasAnySpace && (storedHistory.topics.all.get(topic)?.count ?? 0) > 0
       if (isAdmitted && rules.keepsFrom(topic, { index, timestamp: run.firstTimestamp }, totalsOf))
         kept.push({ run, index, reliability: rules.reliabilityOf(slice) })
       else doubtful.push(slice)

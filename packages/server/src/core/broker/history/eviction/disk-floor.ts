@@ -1,8 +1,8 @@
 /**
- * How much the archive may hold on a disk that is running out of space. Other programs fill disks briefly, so a shortage
- * first only limits growth. The archive shrinks when the shortage lasts, and only if that can end it.
+ * How much the history may hold on a disk that is running out of space. Other programs fill disks briefly, so a shortage
+ * first only limits growth. The history shrinks when the shortage lasts, and only if that can end it.
  */
-import type { ArchiveParts } from '../archive-parts.js'
+import type { StorageParts } from '../storage/parts.js'
 
 const mebibyte = 1_048_576
 /** By default, the history leaves this share of the disk free, up to `maxFloorBytes`. */
@@ -11,7 +11,7 @@ const maxFloorBytes = 512 * mebibyte
 /** The reserve is this share of the floor, within these bounds. */
 const reserveShare = 1 / 8
 const maxReserveBytes = 64 * mebibyte
-/** Enough disk space for a checkpoint of the log, a write of the archive and a step of its compaction. */
+/** Enough disk space for a checkpoint of the log, a write of the history and a step of its compaction. */
 const minReserveBytes = 16 * mebibyte
 /** The few entries that an idle server logs must not evict history during a brief shortage. */
 const idleWriteBytes = 65_536
@@ -32,16 +32,16 @@ export class DiskFloor {
   #sinceMs = 0
   #wasAbove = false
   #lastUsed = Infinity
-  /** The log's `appendedBytes` when free space fell below the reserve, or when the archive last shrank to restore it. */
+  /** The log's `appendedBytes` when free space fell below the reserve, or when the history last shrank to restore it. */
   #appendedBefore: number | undefined
   #warned = { level: 0, atMs: 0 }
 
   constructor(
-    private readonly needs: Pick<ArchiveParts, 'archive' | 'log' | 'options' | 'outbox' | 'time'>,
+    private readonly needs: Pick<StorageParts, 'storedHistory' | 'log' | 'options' | 'outbox' | 'time'>,
   ) {}
 
   get floorBytes(): number {
-    const { diskBytes = Infinity } = this.needs.archive.files
+    const { diskBytes = Infinity } = this.needs.storedHistory.files
     const byDefault = Math.min(maxFloorBytes, Math.floor(diskBytes * floorShare))
     return this.needs.options.limits.historyMinFreeBytes ?? byDefault
   }
@@ -53,13 +53,13 @@ export class DiskFloor {
   }
 
   /**
-   * Updates the archive's size limits from the disk's free space.
-   * @param used the archive's size
+   * Updates the history's size limits from the disk's free space.
+   * @param used the history's size
    * @param plainBytes the size of the part that no subscriber is waiting for
-   * @param incomingBytes the size of the log entries that are about to be archived
+   * @param incomingBytes the size of the log entries that are about to be stored
    */
   look(used: number, plainBytes: () => number, incomingBytes: () => number): void {
-    const { spareBytes: free } = this.needs.archive.store
+    const { spareBytes: free } = this.needs.storedHistory.store
     const [belowFloor, belowReserve] = [this.floorBytes - free, this.reserveBytes - free]
     this.#keepFloor(used, belowFloor, free * slackShare, plainBytes)
     this.#keepReserve(used, belowReserve, incomingBytes)
@@ -82,7 +82,7 @@ export class DiskFloor {
 
   /**
    * Lowers the limit at once if the server is writing. Writes need space even if the log does not grow: the journal is a
-   * sparse file, a checkpoint copies on write, and the archive evicts only after it has written.
+   * sparse file, a checkpoint copies on write, and the history evicts only after it has written.
    */
   #keepReserve(used: number, shortfall: number, incomingBytes: () => number): void {
     const { log } = this.needs
@@ -101,7 +101,7 @@ export class DiskFloor {
   }
 
   #warn(level: number): void {
-    const { archive, outbox, time } = this.needs
+    const { storedHistory, outbox, time } = this.needs
     if (level === 0 || (level <= this.#warned.level && time.nowMs < this.#warned.atMs + warnEveryMs)) return
     this.#warned = { level, atMs: time.nowMs }
     const floor = `--history-min-free (${inMebibytes(this.floorBytes)})`
@@ -110,7 +110,7 @@ export class DiskFloor {
       `below ${floor}, new history replaces the oldest`,
       'it is nearly full, so backlogs, MQTT sessions and groups can lose messages',
     ][level - 1]!
-    const info = `the data folder's disk has ${inMebibytes(archive.store.spareBytes)} free: ${state}`
+    const info = `the data folder's disk has ${inMebibytes(storedHistory.store.spareBytes)} free: ${state}`
     outbox.report({ event: 'warning', info })
   }
 }

@@ -1,19 +1,19 @@
-/** Decides which topics the archive admits, and evicts the largest topics' oldest messages when space runs out. */
+/** Decides which topics the history admits, and evicts the largest topics' oldest messages when space runs out. */
 import type { LossCause } from '../../common/loss-ledger.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import { heapFor } from '../../quotas/quotas.js'
 import { partWhere, type Series } from '../segments/series.js'
 import { DiskFloor } from './disk-floor.js'
-import { bytesIn, overShare } from './fair-shares.js'
+import { bytesIn, overShare } from '../values/fair-shares.js'
 import type { Removals } from './removals.js'
 import type { Rules } from './rules.js'
 import { branchOf, type TopicRow } from '../storage/topic-rows.js'
-import type { ArchiveParts } from '../archive-parts.js'
+import type { StorageParts } from '../storage/parts.js'
 
 /** Defaults of `--history-bytes`. */
 const memoryBytes = 67_108_864
 const diskBytes = 10_737_418_240
-/** Eviction shrinks the archive to this fraction of its limit, since choosing victims visits every topic. */
+/** Eviction shrinks the history to this fraction of its limit, since choosing victims visits every topic. */
 const lowWater = 0.95
 /** The same if the topics are many and small, so that a visit would otherwise free little. */
 const lowWaterOfManyTopics = 0.7
@@ -46,7 +46,7 @@ interface Portion {
 }
 
 /**
- * The size of these portions as counted against the archive's limit: their bytes, plus an overhead for each topic
+ * The size of these portions as counted against the history's limit: their bytes, plus an overhead for each topic
  * beyond `freeTopics`.
  */
 const costOf = (portions: readonly Portion[]): number =>
@@ -57,7 +57,7 @@ export class Eviction {
   /** By filter, the heap used by its topics (`bytes`) and by all topics (`total`) at the last count. */
   readonly #counted = new Map<string, { bytes: number; total: number }>()
   /**
-   * The eviction in progress. It runs to its end even once the archive fits again, because the topics share their files:
+   * The eviction in progress. It runs to its end even once the history fits again, because the topics share their files:
    * the oldest files are empty only when every victim has had its turn.
    */
   #pass: Generator<void> | undefined
@@ -65,16 +65,16 @@ export class Eviction {
   #rules!: Rules
 
   constructor(
-    private readonly needs: ArchiveParts,
+    private readonly needs: StorageParts,
     private readonly removals: Removals,
   ) {
     this.floor = new DiskFloor(needs)
   }
 
-  /** The most bytes that the archive may hold at present. Undelivered messages may exceed this on a low disk. */
+  /** The most bytes that the history may hold at present. Undelivered messages may exceed this on a low disk. */
   get capacity(): number {
     const { plainBytes, allBytes, floorBytes } = this.floor
-    const toFloor = this.#used + this.needs.archive.store.spareBytes - floorBytes
+    const toFloor = this.#used + this.needs.storedHistory.store.spareBytes - floorBytes
     return Math.min(this.limit, allBytes, plainBytes === Infinity ? Math.max(0, toFloor) : plainBytes)
   }
 
@@ -109,15 +109,15 @@ export class Eviction {
   }
 
   /**
-   * Decides which new topics of one batch the archive admits. Any topic is admitted while less than half of the
+   * Decides which new topics of one batch the history admits. Any topic is admitted while less than half of the
    * history's heap is used, unless its first topic level has so many topics that they would soon be evicted. Beyond
    * that, a topic must match a retention policy or durable filter, and no single filter may use all of the heap.
    * @returns a function that gives the cause for refusing a topic, if any; `isReliable` means that an MQTT session
    * would get its messages
    */
   admission(rules: Rules): (topic: string, isReliable: boolean) => LossCause | undefined {
-    const { archive, options } = this.needs
-    const { topics } = archive
+    const { storedHistory, options } = this.needs
+    const { topics } = storedHistory
     const heap = heapFor('history', options)
     const fresh = new Set<string>()
     let used = topics.heapBytes
@@ -139,12 +139,12 @@ export class Eviction {
   }
 
   /**
-   * Returns a quick test of whether the archive has capacity for a new topic that no retention policy or durable filter
+   * Returns a quick test of whether the history has capacity for a new topic that no retention policy or durable filter
    * matches. It uses the same topic limits as `admission`.
    */
   room(): (topic: string) => boolean {
-    const { archive, options } = this.needs
-    const { topics } = archive
+    const { storedHistory, options } = this.needs
+    const { topics } = storedHistory
     const most = topics.heapBytes < heapFor('history', options) / 2 ? this.#maxBranch : 0
     // A burst of new topics mostly shares one first topic level, so cache the answer for the last such level.
     let [prefix, hasRoom] = ['#', false]
@@ -162,7 +162,7 @@ export class Eviction {
 
   /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */
   #heapOf(filter: string): number {
-    const { topics } = this.needs.archive
+    const { topics } = this.needs.storedHistory
     let counted = this.#counted.get(filter)
     if (counted === undefined) {
       counted = { bytes: 0, total: topics.heapBytes }
@@ -174,11 +174,11 @@ export class Eviction {
   }
 
   get #used(): number {
-    const { bytes, filled } = this.needs.archive.topics
+    const { bytes, filled } = this.needs.storedHistory.topics
     return bytes + topicBytes * Math.max(0, filled - freeTopics)
   }
 
-  /** Takes a short step of freeing space in the archive. */
+  /** Takes a short step of freeing space in the history. */
   makeRoom(rules: Rules): void {
     this.#rules = rules
     this.removals.beginStep()
@@ -190,9 +190,9 @@ export class Eviction {
    * half of the space, are protected: at least that half is available to them together.
    */
   *#evictAll(): Generator<void> {
-    const { archive, options } = this.needs
+    const { storedHistory, options } = this.needs
     const { floor } = this
-    const { topics } = archive
+    const { topics } = storedHistory
     const used = this.#used
     const isFull = used > this.limit
     const sparesPending = !isFull && used <= floor.allBytes
@@ -208,7 +208,7 @@ export class Eviction {
     const cause = isFull ? 'history-full' : 'disk-low'
     const shrunk = yield* this.#shrink(plain, plainCost, forPlain, cause)
     if (sparesPending && floor.plainBytes < Infinity) floor.plainBytes = Math.max(ceiling, this.#used)
-    // Undelivered messages go only if the archive is still too large, and only by portions that are up to date.
+    // Undelivered messages go only if the history is still too large, and only by portions that are up to date.
     if (sparesPending || !this.isOverCapacity || pending.some(({ row }) => shrunk.has(row))) return
     const rest = target - forPlain
     const small = this.#smallBacklogs(pending, this.#rules, Math.min(options.limits.backlogBytes, target / 2))
@@ -230,7 +230,7 @@ export class Eviction {
     cause: LossCause,
   ): Generator<void, Set<TopicRow>> {
     const { floor, removals } = this
-    const { topics } = this.needs.archive
+    const { topics } = this.needs.storedHistory
     const budget = bytesIn(portions) * (room < cost ? room / cost : 1)
     let [bytesLeft, costLeft] = [bytesIn(portions) - budget, cost - room]
     const shrunk = new Set<TopicRow>()
@@ -263,7 +263,7 @@ export class Eviction {
 
   #portions(rules: Rules): { plain: Portion[]; pending: Portion[] } {
     const [plain, pending]: [Portion[], Portion[]] = [[], []]
-    for (const row of this.needs.archive.topics.all.values()) {
+    for (const row of this.needs.storedHistory.topics.all.values()) {
       const { topic } = row
       const bytes = row.count === 0 ? 0 : this.#pendingBytes(row, rules)
       if (bytes > 0) pending.push({ row, topic, bytes, newer: 0, total: row.bytes })
@@ -281,7 +281,7 @@ export class Eviction {
     if (oldest === Infinity) return 0
     if (cursor < row.oldestIndex) return row.bytes
     let [bytes, walked] = [0, 0]
-    for (const series of this.needs.archive.seriesOf(row.topic, 0, Infinity, true)) {
+    for (const series of this.needs.storedHistory.seriesOf(row.topic, 0, Infinity, true)) {
       const span = this.removals.spanOf(series)
       if (span.index > 0 && span.index <= oldest) break
       if (++walked > maxWalked) return row.bytes

@@ -1,7 +1,7 @@
-/** Goes round all topics, and removes the archived messages that no rule keeps. */
+/** Goes round all topics, and removes the stored messages that no rule keeps. */
 import type { LogIndex } from '@jwp/protocol'
-import type { ArchiveParts } from '../archive-parts.js'
-import type { History } from '../reading/history.js'
+import type { StorageParts } from '../storage/parts.js'
+import type { History } from '../scanning/history.js'
 import { longestPrefix, partOf, partWhere, type Series } from '../segments/series.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 import type { Removals } from './removals.js'
@@ -16,12 +16,12 @@ const maxRows = 2_000
 const maxShortened = 250
 
 /**
- * Decides whether a range of a topic's messages is kept. `count` and `bytes` total its archived messages up to the end
+ * Decides whether a range of a topic's messages is kept. `count` and `bytes` total its stored messages up to the end
  * of the range.
  */
 type Judge = (span: Span, count: number, bytes: number) => Kept
 
-export interface ExpiryNeeds extends ArchiveParts {
+export interface ExpiryNeeds extends StorageParts {
   readonly history: Pick<History, 'cutoffFloors' | 'policyEnds'>
 }
 
@@ -39,10 +39,10 @@ export class Expiry {
 
   /** Continues the pass over all topics. @returns `behind` if the step was too short for the work that is due */
   advance(rules: Rules): 'behind' | 'ended' | 'paused' {
-    const { archive, log } = this.needs
-    const archivedUpTo = archive.endIn(log)
+    const { storedHistory, log } = this.needs
+    const storedUpTo = storedHistory.endIn(log)
     this.removals.beginStep()
-    this.#round ??= archive.topics.all.values()
+    this.#round ??= storedHistory.topics.all.values()
     for (let [k, shortened] = [0, 0]; k < maxRows && shortened < maxShortened; k++) {
       const row = this.#unfinished ?? (this.#round.next().value as TopicRow | undefined)
       this.#unfinished = undefined
@@ -50,9 +50,9 @@ export class Expiry {
         this.restart()
         return 'ended'
       }
-      if (archive.topics.all.get(row.topic) !== row) continue
+      if (storedHistory.topics.all.get(row.topic) !== row) continue
       const [count, thinnedUpTo] = [row.count, row.thinned.upTo]
-      if (count > 0) this.#expire(row, rules, archivedUpTo)
+      if (count > 0) this.#expire(row, rules, storedUpTo)
       this.removals.review(row, rules)
       if (row.count > 0 && row.count < count) shortened++
       if (!this.removals.isSpent) continue
@@ -67,10 +67,10 @@ export class Expiry {
     this.#round = this.#unfinished = undefined
   }
 
-  #expire(row: TopicRow, rules: Rules, archivedUpTo: LogIndex): void {
+  #expire(row: TopicRow, rules: Rules, storedUpTo: LogIndex): void {
     const { removals } = this
     const { topic, thinned } = row
-    const inLog = this.needs.logTopics.totalsAfter(topic, archivedUpTo)
+    const inLog = this.needs.logTopics.totalsAfter(topic, storedUpTo)
     const judge: Judge = (span, count, bytes) =>
       rules.keeps(topic, span, {
         count: inLog.count + row.count - count,
@@ -141,7 +141,7 @@ export class Expiry {
     const unwanted = this.#unwantedIn(series, span, row, rules)
     if (unwanted === undefined) return
     this.removals.thinned(row.topic, span, unwanted.count, rules)
-    this.needs.archive.remove(unwanted)
+    this.needs.storedHistory.remove(unwanted)
   }
 
   /** The messages that no MQTT session needs. They are read only if necessary. */

@@ -1,5 +1,5 @@
 /**
- * An index of the filters of subscribers that still need archived messages. It is updated at each step of the archiver,
+ * An index of the filters of subscribers that still need the history. It is updated at each step of the history writer,
  * so it rereads the filters only of subscribers that have changed.
  */
 import type { LogIndex } from '@jwp/protocol'

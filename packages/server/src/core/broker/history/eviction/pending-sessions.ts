@@ -1,5 +1,5 @@
 /**
- * Tracks which MQTT sessions still need archived messages. Each step of the archiver visits only the sessions that have
+ * Tracks which MQTT sessions still need the history. Each step of the history writer visits only those that have
  * changed.
  */
 import type { LogIndex } from '@jwp/protocol'
@@ -20,7 +20,7 @@ export class PendingSessions {
   #ahead = new DeadlineQueue<string>()
   /**
    * A server logs one acknowledged position for all its up-to-date MQTT sessions. This string lists the positions that
-   * lie before the end of the archive, whose sessions need archived messages. When it changes, all sessions are
+   * lie before the end of the history, whose sessions need stored messages. When it changes, all sessions are
    * rechecked.
    */
   #passed = ''
@@ -31,7 +31,7 @@ export class PendingSessions {
     private readonly filters: Pick<PendingFilters, 'set'>,
   ) {
     table.onPending = (key) => {
-      // Bound the set, since nothing drains it while no messages are being archived.
+      // Bound the set, since nothing drains it while no messages are being stored.
       if (this.#changed !== undefined && this.#changed.add(key).size > 2 * table.sessions.size + 1_024)
         this.#changed = undefined
     }

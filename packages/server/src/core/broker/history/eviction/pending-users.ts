@@ -1,5 +1,5 @@
 /**
- * Indexes users and devices by the start of their backlogs, so that archiving old log entries visits only the users and
+ * Indexes users and devices by the start of their backlogs, so that storing old log entries visits only the users and
  * devices that still need them.
  */
 import type { LogIndex, PresenceRow } from '@jwp/protocol'
@@ -20,7 +20,7 @@ export type PendingUser = readonly [recipient: string, stored: PresenceRow, curr
 export class PendingUsers {
   /** Whether the indexes must be rebuilt, because any user's presence row may have changed. */
   #isStale = true
-  /** The users and devices that may have needed archived messages when the archiver last ran. */
+  /** The users and devices that may have needed stored messages when the history writer last ran. */
   readonly #listed = new Set<string>()
   /**
    * All other users and devices, ordered by a lower bound of the log index at which their undelivered messages start.

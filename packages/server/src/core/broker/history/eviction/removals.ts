@@ -1,13 +1,13 @@
-/** Takes messages out of the archive, and records that for readers and for the operator. */
+/** Takes messages out of the history, and records that for readers and for the operator. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { LossCause } from '../../common/loss-ledger.js'
 import { countUpTo, longestPrefix, partOf, type Series } from '../segments/series.js'
-import type { ArchiveParts } from '../archive-parts.js'
-import { countIn, lastOf, uniformSlices, type Slice } from '../storage/chunks.js'
+import type { StorageParts } from '../storage/parts.js'
+import { countIn, lastOf, uniformSlices, type Slice } from '../values/chunks.js'
 import { later } from '../loss/expiry-marks.js'
-import type { Interval } from '../storage/intervals.js'
-import { intervalsOf, type Loss, type TopicLoss } from '../loss/lost-topics.js'
+import type { Interval } from '../values/intervals.js'
+import { intervalsOf, type Loss, type TopicLoss } from '../values/lost-topics.js'
 import type { Rules, Span } from './rules.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
@@ -53,7 +53,7 @@ export class Removals {
   /** The revision of the durable filters for which loss tracking was last started. */
   #trackedFor: number | undefined
 
-  constructor(private readonly needs: ArchiveParts) {}
+  constructor(private readonly needs: StorageParts) {}
 
   get isSpent(): boolean {
     return this.#budget <= 0
@@ -72,14 +72,14 @@ export class Removals {
   /** Reads a series, or returns undefined if any of it is damaged. */
   read(series: Series): readonly Slice[] | undefined {
     this.#budget -= readCost
-    const slices = this.needs.archive.read(series)
+    const slices = this.needs.storedHistory.read(series)
     return countIn(slices) === series.count ? slices : undefined
   }
 
   /** The topic's messages after this timestamp, split at `Rules.boundariesIn`. Each series counts against the budget. */
   *oldestFirst(topic: string, rules: Rules, after: Timestamp = 0): Generator<Series> {
-    const { archive, log } = this.needs
-    for (const series of archive.seriesOf(topic, after)) {
+    const { storedHistory, log } = this.needs
+    for (const series of storedHistory.seriesOf(topic, after)) {
       this.#budget -= 1 + series.stretches.length / stretchesPerSeries
       const { epoch } = series.extent
       const span = this.spanOf(series)
@@ -130,7 +130,7 @@ export class Removals {
     const parts = rules.containsWindow([span.first, span.index])
       ? series.stretches.map(({ index, count }): Interval => [index - 1, index + count - 1])
       : undefined
-    this.needs.archive.remove(series)
+    this.needs.storedHistory.remove(series)
     this.removed(row.topic, { ...span, parts }, series.count, reliable, rules, cause)
   }
 
@@ -142,18 +142,19 @@ export class Removals {
 
   /**
    * A fast path for a flood of new topics, used once the table of per-topic loss records is full. It drops in bulk the
-   * messages of new topics that do not fit the archive and match no policy or filter. Dropping them one by one would
+   * messages of new topics that do not fit the history and match no policy or filter. Dropping them one by one would
    * cost more than delivering them.
    * @param slices may mix topics
    * @returns the remaining messages, in single-topic slices
    */
   withoutFlood(slices: readonly Slice[], rules: Rules, hasRoom: (topic: string) => boolean): Slice[] {
-    const { archive, persistent } = this.needs
-    if (archive.topics.withRemovals.size < maxRemovalMarks) return uniformSlices(slices, persistent.voids)
+    const { storedHistory, persistent } = this.needs
+    if (storedHistory.topics.withRemovals.size < maxRemovalMarks)
+      return uniformSlices(slices, persistent.voids)
     const losses: TopicLoss[] = []
     const rest = uniformSlices(slices, persistent.voids, (slice, from, to) => {
       const topic = topicAt(slice.run, from)
-      if (topic === undefined || archive.topics.all.has(topic) || hasRoom(topic) || rules.names(topic))
+      if (topic === undefined || storedHistory.topics.all.has(topic) || hasRoom(topic) || rules.names(topic))
         return true
       losses.push({
         topic,
@@ -167,8 +168,9 @@ export class Removals {
     const last = losses.at(-1)
     if (last === undefined) return rest
     this.#trackDurable(rules)
-    archive.forgotten.addUnwanted(losses)
-    if (!rules.isExpired(last.topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
+    storedHistory.forgotten.addUnwanted(losses)
+    if (!rules.isExpired(last.topic, last))
+      storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
     return rest
   }
 
@@ -213,7 +215,7 @@ export class Removals {
   review(row: TopicRow, rules: Rules): void {
     const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex, removedIn } = row
     if (timestamp === 0 || rules.isMissed(topic, { index, timestamp })) return
-    this.needs.archive.topics.clearRemoved(row)
+    this.needs.storedHistory.topics.clearRemoved(row)
     if (!rules.isPurged(topic, { index, timestamp }))
       this.#mark(topic, { index, timestamp, intervals: removedIn }, removedReliableIndex, rules)
   }
@@ -227,8 +229,8 @@ export class Removals {
   }
 
   #mark(topic: string, message: Loss, reliableIndex: LogIndex, rules: Rules): void {
-    const { archive } = this.needs
-    const { topics, forgotten } = archive
+    const { storedHistory } = this.needs
+    const { topics, forgotten } = storedHistory
     if (!rules.isMissed(topic, message)) return forgotten.add(topic, message, reliableIndex)
     const row = topics.all.get(topic)
     const isMarked = row !== undefined && row.removedTimestamp > 0
@@ -241,7 +243,8 @@ export class Removals {
     const intervals = [...intervalsOf(message), ...(row?.removedIn ?? [])]
     forgotten.add(topic, { ...last, intervals }, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
     if (isMarked) topics.clearRemoved(row)
-    if (!rules.isExpired(topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
+    if (!rules.isExpired(topic, last))
+      storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
   }
 
   /**
@@ -249,7 +252,7 @@ export class Removals {
    * local or in copied history.
    */
   #trackDurable({ durable }: Rules): void {
-    if (this.#trackedFor !== durable.revision) this.needs.archive.forgotten.track(durable.keys())
+    if (this.#trackedFor !== durable.revision) this.needs.storedHistory.forgotten.track(durable.keys())
     this.#trackedFor = durable.revision
   }
 }

@@ -1,32 +1,22 @@
 /**
- * Decides which messages the archive keeps after log compaction: the newest of each topic, going back as far as its
+ * Decides which messages the history keeps after log compaction: the newest of each topic, going back as far as its
  * retention policy or a subscriber's backlog requires.
  */
-import { hasMeta, metaOf, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
-import { timestampAt } from '@jwp/protocol/internal'
+import type { LogIndex, LogRun, Timestamp } from '@jwp/protocol'
 import type { OldEntries } from '../../../replication/host.js'
 import type { PendingFilter } from '../../mqtt-sessions/rows.js'
 import { backlogRanges } from '../../durable/backlog.js'
-import type { Policies, RetentionPolicy } from '../../retention/policies.js'
+import type { RetentionPolicy } from '../../retention/policies.js'
 import { durableCursors, durableStart } from '../../durable/rows.js'
 import { firstWhere } from '../../common/first-where.js'
-import { lifetimeMsOf } from '../../common/lifetime.js'
-import { partsOf, type Reliability, type Slice } from '../storage/chunks.js'
+import type { RulesNeeds } from '../storage/parts.js'
+import { isReliable } from '../values/reliability.js'
+import { partsOf, type Reliability, type Slice } from '../values/chunks.js'
 import type { Position } from '../loss/expiry-marks.js'
-import type { MessageAges } from '../storage/message-ages.js'
+import type { MessageAges } from '../values/message-ages.js'
 import type { PendingFilters, Subscriber } from './pending-filters.js'
 import type { PendingUsers } from './pending-users.js'
-import type { TableParts } from '../../mqtt-sessions/parts.js'
-import { united, type Interval } from '../storage/intervals.js'
-
-export type PolicyTable = Pick<Policies, 'all' | 'covering' | 'isSettled' | 'of' | 'purgedUpTo' | 'version'>
-
-export interface RulesNeeds extends Pick<
-  TableParts,
-  'log' | 'options' | 'persistent' | 'platform' | 'policies' | 'presence'
-> {
-  readonly groups: { pending(upTo: LogIndex): Iterable<PendingFilter> }
-}
+import { united, type Interval } from '../values/intervals.js'
 
 /** A topic without a policy keeps this share of `--retention-bytes`, whatever other topics publish. */
 const defaultShare = 1 / 16
@@ -42,12 +32,6 @@ export function quotasOf(
   return { shareBytes, backlogBytes: Math.max(shareBytes, limits.backlogBytes) }
 }
 
-/**
- * A retention policy's byte limit is enforced exactly up to this size, by reading the messages. Larger limits are
- * enforced by the sizes in the indexes, which include each message's overhead.
- */
-export const maxExactBytes = 2_097_152
-
 /** Some messages of one topic, from the index `first` up to this position. */
 export interface Span extends Position {
   readonly first: LogIndex
@@ -58,7 +42,7 @@ export interface Span extends Position {
 }
 
 /**
- * How many of a range of messages the archive keeps. `some` means only those that MQTT sessions or unfinished consumer
+ * How many of a range of messages the history keeps. `some` means only those that MQTT sessions or unfinished consumer
  * group jobs need (`wantedOf`); only they count against the quota.
  */
 export type Kept = 'all' | 'some' | 'none'
@@ -80,7 +64,7 @@ interface Waiting extends Cursors {
 }
 
 /**
- * The rules that decide which messages the archive keeps. An instance is valid only within one turn, and until the next
+ * The rules that decide which messages the history keeps. An instance is valid only within one turn, and until the next
  * instance is built.
  */
 export class Rules {
@@ -360,19 +344,6 @@ export class Rules {
   #isReliable(run: LogRun, k: number): boolean {
     return isReliable(run, k, this.needs.platform, (ageMs) => this.expiredUpTo(ageMs))
   }
-}
-
-/** Whether an MQTT session must get the message at offset `k`: it is above QoS 0, and has not expired. */
-export function isReliable(
-  run: LogRun,
-  k: number,
-  platform: RulesNeeds['platform'],
-  expiredUpTo: (ageMs: number) => Timestamp,
-): boolean {
-  if (!hasMeta(run.bytes, run.bodyStart(k))) return true
-  const { qos, ttl } = metaOf(run.bodyAt(k), platform)
-  if (qos === 0 || ttl === 0) return false
-  return ttl === undefined || timestampAt(run, k) > expiredUpTo(lifetimeMsOf(ttl))
 }
 
 const overlaps = (intervals: readonly Interval[], first: LogIndex, last: LogIndex): boolean =>

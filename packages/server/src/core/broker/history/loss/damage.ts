@@ -2,8 +2,8 @@
  * Remembers which topics a damaged range of the history had. The range counts as missing until it is copied again, but
  * only readers of those topics lose messages.
  */
-import { union, within, without, type Range } from '../storage/ranges.js'
-import type { Selection } from '../reading/scan.js'
+import { union, within, without, type Range } from '../values/ranges.js'
+import type { Selection } from '../values/scan.js'
 import type { Damaged } from '../segments/segment.js'
 
 export interface DamageRow {
@@ -46,7 +46,7 @@ export class Damage {
   }
 
   /**
-   * Narrows the archive's missing ranges to the parts that may contain selected messages. The results are sorted by
+   * Narrows the history's missing ranges to the parts that may contain selected messages. The results are sorted by
    * their start, and may overlap.
    */
   narrowed(holes: readonly Range[], selection: Selection): readonly Range[] {

@@ -9,10 +9,16 @@
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../../retention/policies.js'
 import { TopicTree } from '../../common/topic-tree.js'
-import { clipped, intervalsOf, LostTopics, type Loss, type LostRange, type TopicLoss } from './lost-topics.js'
-import type { PendingFilters } from '../eviction/pending-filters.js'
-import type { Selection } from '../reading/scan.js'
-import { between, type Interval } from '../storage/intervals.js'
+import {
+  clipped,
+  intervalsOf,
+  LostTopics,
+  type Loss,
+  type LostRange,
+  type TopicLoss,
+} from '../values/lost-topics.js'
+import type { Selection } from '../values/scan.js'
+import { between, type Interval } from '../values/intervals.js'
 
 export interface Position {
   readonly index: LogIndex
@@ -116,7 +122,7 @@ export class ExpiryMarks {
       if (!this.#tracked.has(filter)) this.#setTracked(filter, this.of(filter || undefined))
   }
 
-  trackOnly(filters: Pick<PendingFilters, 'has' | 'revision'>): void {
+  trackOnly(filters: { readonly revision: number; has(filter: string): boolean }): void {
     if (this.#prunedFor === filters.revision) return
     this.#prunedFor = filters.revision
     for (const filter of this.#tracked.keys()) {

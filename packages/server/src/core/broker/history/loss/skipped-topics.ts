@@ -3,7 +3,7 @@ import { filterMatches, filtersOverlap, isExactFilter, MalformedMessage, type Lo
 import { skippedTopicListShape, type SkippedTopicList, type TopicNames } from '@jwp/protocol/internal'
 import type { LogView } from '../../../replication/services.js'
 import { firstWhere } from '../../common/first-where.js'
-import { mayMatchIn } from './lost-topics.js'
+import { mayMatchIn } from '../values/lost-topics.js'
 
 /** What a subscriber reads. */
 export interface Interest {

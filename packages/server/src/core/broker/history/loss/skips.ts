@@ -1,12 +1,12 @@
 /**
  * The sequence numbers that `skip` entries stand for. A partition merge either appends the other side's messages to
- * this log or logs a skip for them. The skipped numbers therefore identify the messages that only that side's archive
+ * this log or logs a skip for them. The skipped numbers therefore identify the messages that only that side's history
  * has.
  */
 import type { Epoch, LogIndex, PublisherId } from '@jwp/protocol'
 import type { SkippedTopicList } from '@jwp/protocol/internal'
-import { cut, type Slice } from '../storage/chunks.js'
-import { without, type Range } from '../storage/ranges.js'
+import { cut, type Slice } from '../values/chunks.js'
+import { without, type Range } from '../values/ranges.js'
 
 /**
  * The `skip` entry at this position stands for these sequence numbers, which only the other side of a partition had.
@@ -91,7 +91,7 @@ export class Skips {
    * Given messages from the other side of a partition, returns those that the history has nowhere else, in order. If
    * that is uncertain, the message is included: a duplicate is better than a loss.
    * @param ours the ranges of this log
-   * @param readable the ranges in the log or the archive
+   * @param readable the ranges in the log or the history
    */
   uniqueIn(slice: Slice, ours: readonly Range[], readable: readonly Range[]): Slice[] {
     const { run } = slice

@@ -1,7 +1,7 @@
 /**
  * The resumable reader behind replays, backlogs, pages and group jobs. It decides which past messages exist for a
  * request, and reports those that are missing. Its position is all that it needs to continue after a change of the log
- * or the archive.
+ * or the history.
  */
 import {
   filterMatches,
@@ -14,15 +14,15 @@ import {
 } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import { countBacklog } from '../../durable/backlog.js'
-import { cut, lastOf, type Slice } from '../storage/chunks.js'
+import { cut, lastOf, type Slice } from '../values/chunks.js'
 import { lostInBoth } from '../copying/excerpts.js'
 import type { RemoteRead, RemoteReads } from '../copying/remote-reads.js'
-import type { History, PolicyFloors, Wanted } from './history.js'
+import type { History, PolicyFloors, Wanted } from '../scanning/history.js'
 import { firstStretchOf } from './message-expiry.js'
-import type { Losses, Lost } from '../loss/losses.js'
+import type { Losses, Lost } from '../gaps/losses.js'
 import type { TableParts } from '../../mqtt-sessions/parts.js'
-import { clip, timestampOf, unbounded, type Found, type Query, type Selection } from './scan.js'
-import type { Interval } from '../storage/intervals.js'
+import { clip, timestampOf, unbounded, type Found, type Query, type Selection } from '../values/scan.js'
+import type { Interval } from '../values/intervals.js'
 
 export interface ReaderNeeds extends Pick<TableParts, 'log' | 'platform' | 'readingRights' | 'wallClock'> {
   readonly history: History
@@ -97,7 +97,7 @@ export const lookBytes = 128
 export const stepBytes = 2_048
 
 /**
- * A part of the requested range that has one source, such as the log or the archive, and one set of retention rules.
+ * A part of the requested range that has one source, such as the log or the history, and one set of retention rules.
  * Its scan stays open across turns, since opening costs a seek per topic.
  */
 interface Section extends Lost {
@@ -301,8 +301,8 @@ export class Reader {
   }
 
   /**
-   * Whether a missing message was purged rather than lost. Every other removal from the archive leaves a loss record,
-   * so an archived index that no loss record covers counts as purged.
+   * Whether a missing message was purged rather than lost. Every other removal from the history leaves a loss record,
+   * so an index that the history covers and no loss record does counts as purged.
    */
   #isPurged(index: LogIndex, selection: Selection): boolean {
     const { log, losses } = this.needs
@@ -391,7 +391,7 @@ export class Reader {
   }
 
   /** Whether this server's history reaches that timestamp, although its log does not. */
-  isArchived(timestamp: Timestamp): boolean {
+  isInHistory(timestamp: Timestamp): boolean {
     return this.needs.history.reaches(timestamp)
   }
 
@@ -407,7 +407,7 @@ export class Reader {
     return losses.isIncomplete(this.#current.selection, after, before) ? 'removed' : undefined
   }
 
-  /** Selected messages up to this timestamp may have been evicted, or have expired from the archive. */
+  /** Selected messages up to this timestamp may have been evicted, or have expired from the history. */
   get goneUpTo(): Timestamp {
     return this.needs.losses.goneUpTo(this.#current.selection)
   }
@@ -628,7 +628,7 @@ export class Reader {
   }
 
   /**
-   * The next range to scan. The archive is scanned separately from the log, so that changes of the log do not
+   * The next range to scan. The history is scanned separately from the log, so that changes of the log do not
    * invalidate that scan.
    */
   #nextRange(isTruncated: boolean): Interval {

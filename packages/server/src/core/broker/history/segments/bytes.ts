@@ -1,4 +1,4 @@
-/** The encodings that the history's files share: little-endian integers, variable-length numbers, text and checksums. */
+/** The encodings in the history's files: little-endian integers, variable-length numbers, text and checksums. */
 import { MalformedBytes, viewOf } from '@jwp/protocol'
 import { codesOfLength } from '@jwp/protocol/internal'
 

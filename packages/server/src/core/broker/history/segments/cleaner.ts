@@ -3,7 +3,8 @@
  * ones are compacted. Every byte is zeroed before its file shrinks or goes, since a later purge may cover it.
  */
 import { intactIn, reportDamage } from './damage-search.js'
-import { boundsIn, unbounded } from './extents.js'
+import { boundsIn } from './extents.js'
+import { unbounded } from '../values/scan.js'
 import { fileName, type ByteRange, type FileChange } from './files.js'
 import type { ClassifiedSlice, Posting } from './record.js'
 import type { Segment } from './segment.js'
@@ -244,7 +245,7 @@ export class Cleaner {
   }
 }
 
-/** The bytes to overwrite in a page. Headers stay while the page has live messages, so that it remains quick to parse. */
+/** The bytes to overwrite in a page. Headers stay while the page has live messages, to keep it quick to parse. */
 function deadRangesIn(segment: Segment, page: Posting): ByteRange[] {
   const { dead, unerased } = segment
   const [endOrdinal, endOffset] = [page.ordinal + page.count, page.offset + page.length]

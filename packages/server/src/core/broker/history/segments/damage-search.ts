@@ -1,6 +1,7 @@
 /** Checks messages against their checksums, and reports exactly those that are unreadable. */
 import { Bits } from './bits.js'
-import type { Bounds, Extent } from './extents.js'
+import type { Extent } from './extents.js'
+import type { Bounds } from '../values/scan.js'
 import type { Posting, StoredRecord, Window } from './record.js'
 import { willBeCopied } from './repair.js'
 import type { Damaged, Segment } from './segment.js'

@@ -4,21 +4,7 @@
  */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import { firstWhere } from '../../common/first-where.js'
-
-/** All bounds are exclusive. */
-export interface Bounds {
-  readonly afterIndex: LogIndex
-  readonly beforeIndex: LogIndex
-  readonly afterTimestamp: Timestamp
-  readonly beforeTimestamp: Timestamp
-}
-
-export const unbounded: Bounds = {
-  afterIndex: 0,
-  beforeIndex: Infinity,
-  afterTimestamp: 0,
-  beforeTimestamp: Infinity,
-}
+import type { Bounds } from '../values/scan.js'
 
 /**
  * The stored messages of one epoch from `first` to `last`. They are among a segment's messages with ordinals in

@@ -1,21 +1,13 @@
 /** Finds and reads stored messages: one topic through the indexes, or many by reading the pages in order. */
-import type { LogIndex, Timestamp } from '@jwp/protocol'
-import type { Slice } from '../storage/chunks.js'
+import type { Timestamp } from '@jwp/protocol'
+import { unbounded, type Bounds, type Found, type Progress } from '../values/scan.js'
+import type { Slice } from '../values/chunks.js'
 import type { Bits } from './bits.js'
 import { intactIn, reportDamage } from './damage-search.js'
-import { boundsIn, extentsWithin, unbounded, type Bounds, type Extent } from './extents.js'
+import { boundsIn, extentsWithin, type Extent } from './extents.js'
 import { maxRecordBytes, type Posting } from './record.js'
 import type { Segments } from './segments.js'
 import { addLive, countUpTo, partOf, seriesOf, startOf, type Series, type Stretch } from './series.js'
-
-/** A progress marker: the scan has no more results before this position, in scan order. */
-export interface Progress {
-  readonly index: LogIndex
-  readonly timestamp: Timestamp
-  readonly run?: undefined
-}
-
-export type Found = Slice | Progress
 
 /** Records that lie closer than this are read together, up to `maxReadBytes`. */
 const nearBytes = 4_096

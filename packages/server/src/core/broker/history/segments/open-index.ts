@@ -18,7 +18,7 @@ export const postingFields = 6
 export const groupSize = 64
 const pageBytes = 65_536
 
-/** Row `k` of a table of records or pages. A page's count is that of its messages, and its position that of the first. */
+/** Row `k` of a table of records or pages. A page has the position of its first record. */
 export function postingAt(rows: ArrayLike<number>, k: number): Posting {
   const at = k * postingFields
   return {

@@ -1,4 +1,4 @@
-/** The pages that scans have read last. A consumer group reads a few jobs at a time, and would parse a page for each. */
+/** The pages that were read last. A consumer group reads a few jobs at a time, and would parse a page for each. */
 import type { Posting, StoredRecord, Window } from './record.js'
 import type { Segment } from './segment.js'
 

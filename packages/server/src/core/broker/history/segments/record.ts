@@ -15,7 +15,7 @@ import {
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
-import type { Reliability, Slice } from '../storage/chunks.js'
+import type { Reliability, Slice } from '../values/chunks.js'
 import { ByteReader, checksumBytes, checksumOf, seedOf, type ByteWriter } from './bytes.js'
 import type { ByteRange } from './files.js'
 
@@ -55,7 +55,7 @@ const reliabilities = [undefined, 'reliable', 'unreliable'] as const
 
 export const reliabilityOf = ({ flags }: StoredRecord): Reliability => reliabilities[flags >>> 2]
 
-/** Writes the slice's messages at the positions [`from`, `to`) as the record at this offset and ordinal of a segment. */
+/** Writes the slice's messages at [`from`, `to`) as the record at this offset and ordinal of a segment. */
 export function writeRecord(
   writer: ByteWriter,
   { run, index, reliability }: ClassifiedSlice,

@@ -1,5 +1,6 @@
 /** Rebuilds what is derived from the records: a segment's index, and the totals of the topics. */
-import { unbounded, type Extent } from './extents.js'
+import type { Extent } from './extents.js'
+import { unbounded } from '../values/scan.js'
 import { fileName } from './files.js'
 import { OpenIndex } from './open-index.js'
 import type { Posting } from './record.js'

@@ -73,7 +73,9 @@ export class SegmentStore {
     readonly files: HistoryFiles,
     private readonly topics: TopicTable,
   ) {
-    const segments: Segments = (this.segments = new Segments(files, topics, (it) => repairIndex(segments, it)))
+    const segments: Segments = (this.segments = new Segments(files, topics, (it) =>
+      repairIndex(segments, it),
+    ))
     const manifest = (this.#manifest = new Manifest(files))
     this.#cleaner = new Cleaner(segments)
     this.#scrubber = new Scrubber(segments, () => (manifest.isClean &&= manifest.isIntact()))

@@ -1,9 +1,10 @@
 /** One file of records, with its index and the marks of its removed messages, which are called dead. */
 import { MalformedBytes } from '@jwp/protocol'
-import type { Range } from '../storage/ranges.js'
+import type { Range } from '../values/ranges.js'
 import { Bits } from './bits.js'
 import { ByteWriter } from './bytes.js'
-import type { Bounds, Extent } from './extents.js'
+import type { Extent } from './extents.js'
+import type { Bounds } from '../values/scan.js'
 import { fileName, type HistoryFiles } from './files.js'
 import { IndexFile } from './index-file.js'
 import { OpenIndex, postingAt, postingFields, type SegmentIndex } from './open-index.js'

@@ -4,9 +4,10 @@
  */
 import type { LogIndex } from '@jwp/protocol'
 import { firstWhere } from '../../common/first-where.js'
-import { lastOf, type Reliability } from '../storage/chunks.js'
-import type { Range } from '../storage/ranges.js'
-import { boundsIn, Extents, extentsWithin, unbounded, type Extent } from './extents.js'
+import { lastOf, type Reliability } from '../values/chunks.js'
+import type { Range } from '../values/ranges.js'
+import { boundsIn, Extents, extentsWithin, type Extent } from './extents.js'
+import { unbounded } from '../values/scan.js'
 import type { HistoryFiles } from './files.js'
 import { maxRecordBytes, maxRecordCount, type ClassifiedSlice, type Posting } from './record.js'
 import { RecentPages } from './recent-pages.js'

@@ -1,7 +1,8 @@
-/** Stored messages as the index describes them. Retention judges and removes them in this form, without reading them. */
+/** Stored messages as the index describes them. Retention judges and removes them like this, without reading them. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import type { Bits } from './bits.js'
-import type { Bounds, Extent } from './extents.js'
+import type { Extent } from './extents.js'
+import type { Bounds } from '../values/scan.js'
 import type { Posting } from './record.js'
 
 /** Consecutive messages of one record. */

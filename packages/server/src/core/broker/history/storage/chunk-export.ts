@@ -1,12 +1,13 @@
 /** Turns the store into chunks, the form in which backups, format 1 and other programs keep a history. */
 import type { LogIndex } from '@jwp/protocol'
-import { unbounded, type Extent } from '../segments/extents.js'
+import type { Extent } from '../segments/extents.js'
+import { unbounded } from '../values/scan.js'
 import { scanPages } from '../segments/lookups.js'
 import type { Damaged } from '../segments/segment.js'
 import type { SegmentStore, Snapshot } from '../segments/segment-store.js'
-import { chunksOf, lastOf, type Slice } from './chunks.js'
-import { withDamage, type ArchiveState } from './state.js'
-import type { Batch, HistoryContents, TopicRecord } from './store.js'
+import { chunksOf, lastOf, type Slice } from '../values/chunks.js'
+import { withDamage, type HistoryState } from './state.js'
+import type { Batch, HistoryContents, TopicRecord } from '../values/chunk-store.js'
 import { withTotals } from './topic-rows.js'
 
 /** Only the last part has the state, and the number of messages that were left out because they are unreadable. */
@@ -31,7 +32,7 @@ const rowBytes = 256
 export function exportChunks(
   store: SegmentStore,
   records: readonly (readonly [string, TopicRecord])[],
-  state: ArchiveState,
+  state: HistoryState,
 ): HistoryCopy {
   const snapshot = store.snapshot()
   const known = new Set([...store.segments.byId.values()].flatMap(({ damage }) => damage))

@@ -3,10 +3,10 @@ import { MalformedBytes } from '@jwp/protocol'
 import type { FileWrite, HistoryFiles, Moment } from '../segments/files.js'
 import type { Damaged } from '../segments/segment.js'
 import { SegmentStore } from '../segments/segment-store.js'
-import { decodeSlices, inLogOrder, type Slice } from './chunks.js'
-import type { Range } from './ranges.js'
-import { emptyState, withDamage, type ArchiveState } from './state.js'
-import type { Chunk, TopicRecord } from './store.js'
+import { decodeSlices, inLogOrder, type Slice } from '../values/chunks.js'
+import type { Range } from '../values/ranges.js'
+import { emptyState, withDamage, type HistoryState } from './state.js'
+import type { Chunk, TopicRecord } from '../values/chunk-store.js'
 import { TopicRows } from './topic-rows.js'
 
 /** A chunk with its content, which is undefined if it is damaged. */
@@ -91,7 +91,7 @@ export class ChunkImport {
   finish(records: Iterable<readonly [string, TopicRecord]>, state: unknown, moment?: Moment): FileWrite {
     this.#topics.adopt(records)
     this.#sealAll()
-    const final = withDamage((state as ArchiveState | undefined) ?? emptyState, this.#takeDamage())
+    const final = withDamage((state as HistoryState | undefined) ?? emptyState, this.#takeDamage())
     return this.#store.takeWrite(final, moment, true)
   }
 

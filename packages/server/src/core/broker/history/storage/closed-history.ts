@@ -2,7 +2,7 @@
 import type { FileWrite, HistoryFiles, Moment } from '../segments/files.js'
 import { SegmentStore } from '../segments/segment-store.js'
 import { exportChunks, type HistoryCopy } from './chunk-export.js'
-import { emptyState, withDamage, type ArchiveState } from './state.js'
+import { emptyState, withDamage, type HistoryState } from './state.js'
 import { TopicRows } from './topic-rows.js'
 
 export class ClosedHistory {
@@ -10,17 +10,17 @@ export class ClosedHistory {
   readonly store: SegmentStore
   /** When the state was written. */
   readonly moment: Moment
-  #state: ArchiveState
+  #state: HistoryState
 
   /** @throws UnusableManifest */
   constructor(files: HistoryFiles) {
     this.store = new SegmentStore(files, this.topics)
     this.moment = this.store.stored?.moment ?? files.moment
-    this.#state = (this.store.stored?.state as ArchiveState | undefined) ?? emptyState
+    this.#state = (this.store.stored?.state as HistoryState | undefined) ?? emptyState
   }
 
   /** The stored state, in which the damage that has been found since counts as missing. */
-  get state(): ArchiveState {
+  get state(): HistoryState {
     return (this.#state = withDamage(this.#state, this.store.segments.damage.splice(0)))
   }
 

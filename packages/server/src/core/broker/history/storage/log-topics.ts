@@ -5,10 +5,10 @@ import { Voids } from '../../common/voids.js'
 import { type LogProjection, entryOverheadBytes, type LogView } from '../../../replication/services.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import type { TopicMatch } from '../../sessions/topic-readers.js'
-import { cut, type Slice } from './chunks.js'
+import { cut, type Slice } from '../values/chunks.js'
 import { firstWhere } from '../../common/first-where.js'
-import { TopicBloomFilter } from './topic-bloom-filter.js'
-import { clip, type Found, type Query } from '../reading/scan.js'
+import { TopicBloomFilter } from '../values/topic-bloom-filter.js'
+import { clip, type Found, type Query } from '../values/scan.js'
 
 export interface TopicTotals {
   readonly topic: string

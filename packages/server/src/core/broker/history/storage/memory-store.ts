@@ -1,7 +1,7 @@
 /** A `HistoryStore` in memory, for programs that drive `ServerCore`. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import { firstWhere } from '../../common/first-where.js'
-import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from './store.js'
+import type { Chunk, HistoryStore, HistoryWrite, TopicRecord } from '../values/chunk-store.js'
 
 interface StoredBatch {
   readonly to: LogIndex

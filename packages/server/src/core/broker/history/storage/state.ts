@@ -4,10 +4,10 @@ import { Damage, type DamageRow } from '../loss/damage.js'
 import type { ExpiryMarkRows, NamedLosses } from '../loss/expiry-marks.js'
 import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
 import type { Damaged } from '../segments/segment.js'
-import type { AgeMark } from './message-ages.js'
-import { without, type Range } from './ranges.js'
+import type { AgeMark } from '../values/message-ages.js'
+import { without, type Range } from '../values/ranges.js'
 
-export interface ArchiveState {
+export interface HistoryState {
   readonly coverage: readonly Range[]
   readonly skips: readonly Skip[]
   readonly forgotten: ExpiryMarkRows
@@ -23,10 +23,10 @@ export interface ArchiveState {
   readonly ages: readonly AgeMark[]
 }
 
-export const emptyState: ArchiveState = { coverage: [], skips: [], forgotten: [], untracked: 0, ages: [] }
+export const emptyState: HistoryState = { coverage: [], skips: [], forgotten: [], untracked: 0, ages: [] }
 
 /** The state in which these ranges are missing. */
-export function withDamage(state: ArchiveState, found: readonly Damaged[]): ArchiveState {
+export function withDamage(state: HistoryState, found: readonly Damaged[]): HistoryState {
   if (found.length === 0) return state
   const damage = new Damage(state.damage)
   let { coverage } = state

@@ -5,7 +5,7 @@
 import { asEpoch } from '@jwp/protocol'
 import type { FileChange, FileWrite, HistoryFiles, Moment } from '../segments/files.js'
 import { ChunkImport, inBatches } from './chunk-import.js'
-import type { Chunk, HistoryStore, HistoryWrite } from './store.js'
+import type { Chunk, HistoryStore, HistoryWrite } from '../values/chunk-store.js'
 
 const pageBytes = 16_384
 /** No message has such a topic. A file's record is its length. */

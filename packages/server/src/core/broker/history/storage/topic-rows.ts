@@ -4,12 +4,12 @@ import { heapCosts } from '../../quotas/heap-costs.js'
 import { TopicTree } from '../../common/topic-tree.js'
 import type { TopicTable } from '../segments/segment-store.js'
 import type { Stretch } from '../segments/series.js'
-import type { Reliability } from './chunks.js'
-import { between, coarsened, inPairs, type Interval } from './intervals.js'
-import { intervalsOf, type Loss } from '../loss/lost-topics.js'
-import { TopicBloomFilter, bloomKeysOf } from './topic-bloom-filter.js'
-import type { Selection } from '../reading/scan.js'
-import type { HistoryWrite, TopicRecord } from './store.js'
+import type { Reliability } from '../values/chunks.js'
+import { between, coarsened, inPairs, type Interval } from '../values/intervals.js'
+import { intervalsOf, type Loss } from '../values/lost-topics.js'
+import { TopicBloomFilter, bloomKeysOf } from '../values/topic-bloom-filter.js'
+import type { Selection } from '../values/scan.js'
+import type { HistoryWrite, TopicRecord } from '../values/chunk-store.js'
 
 export interface TopicRow {
   /** Empty for broadcasts. */

@@ -19,7 +19,7 @@ import type { ClientState } from '../../common/client-state.js'
 import { mqttSubscriptionOf, type ClientView, type FilterRange } from '../../common/client-view.js'
 import { backlogAfter } from '../../durable/backlog.js'
 import { deviceNameOf, deviceRowOf, durableCursors } from '../../durable/rows.js'
-import type { Interval } from '../../history/storage/intervals.js'
+import type { Interval } from '../../history/values/intervals.js'
 import { isShared, inFlightIndexes, type SessionRow } from '../../mqtt-sessions/rows.js'
 import type { QueryParts } from '../parts.js'
 

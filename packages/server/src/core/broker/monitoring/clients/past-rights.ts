@@ -3,7 +3,7 @@ import type { LogIndex } from '@jwp/protocol'
 import type { AccessRules } from '../../acl/access-rules.js'
 import type { Permissions } from '../../acl/permissions.js'
 import type { Subject } from '../../acl/rule.js'
-import { between, type Interval } from '../../history/storage/intervals.js'
+import { between, type Interval } from '../../history/values/intervals.js'
 
 /**
  * The most ACL changes to examine, since building each earlier rule set takes time proportional to the number of rules.

@@ -4,8 +4,8 @@ import type { Subject } from '../../acl/rule.js'
 import type { FilterRange } from '../../common/client-view.js'
 import { firstWhere } from '../../common/first-where.js'
 import { TopicTree } from '../../common/topic-tree.js'
-import { onlyReliable } from '../../delivery/archived-backlog.js'
-import { united, type Interval } from '../../history/storage/intervals.js'
+import { onlyReliable } from '../../delivery/stored-backlog.js'
+import { united, type Interval } from '../../history/values/intervals.js'
 import type { LoggedTopic, RunVisitor } from '../../history/storage/log-topics.js'
 import { eachUnexpired } from '../../history/reading/message-expiry.js'
 import type { HistoryParts } from '../../history/parts.js'
@@ -110,7 +110,7 @@ export function* countRanges(parts: HistoryParts, all: readonly Tally[]): Job<vo
         united(ranges.map(({ after, upTo }) => [after, upTo])),
       )
     yield* countInLog(tally, byFilter, allowedOf)
-    if (start < base) yield* countInArchive(needs, tally, base, allowedOf)
+    if (start < base) yield* countInHistory(needs, tally, base, allowedOf)
     tally.hasMissed = start < base && hasMissed(needs, tally, [start, base])
     tally.isUpperBound ||= start < rights.unknownUpTo && tally.count > 0
     yield
@@ -164,12 +164,12 @@ function hasMissed({ openReader }: HistoryParts, { ranges }: Tally, [after, upTo
   return reader.lostIn(after, upTo) > 0
 }
 
-/** Counts from the archive's index, which has neither the QoS nor the expiry of each message. */
-function* countInArchive(needs: Counting, tally: Tally, base: LogIndex, allowedOf: AllowedOf): Job<void> {
-  const { archive, history } = needs
+/** Counts from the history's index, which has neither the QoS nor the expiry of each message. */
+function* countInHistory(needs: Counting, tally: Tally, base: LogIndex, allowedOf: AllowedOf): Job<void> {
+  const { storedHistory, history } = needs
   const wantedBy = (filter: string) =>
     filter === broadcastFilter ? { filters: [], broadcasts: true } : { filters: [filter], broadcasts: false }
-  const byTopic = yield* rangesByTopic(tally, (filter) => archive.topics.matching(wantedBy(filter)))
+  const byTopic = yield* rangesByTopic(tally, (filter) => storedHistory.topics.matching(wantedBy(filter)))
   for (const [row, ranges] of byTopic) {
     const selection = history.select(wantedBy(row.topic || broadcastFilter))
     const mayHaveUnwanted =
@@ -181,7 +181,7 @@ function* countInArchive(needs: Counting, tally: Tally, base: LogIndex, allowedO
         tally.isUpperBound ||= row.count > 0
         break
       }
-      const { count, steps } = history.archivedTotals(row, [after, Math.min(upTo, base)], selection)
+      const { count, steps } = history.storedTotals(row, [after, Math.min(upTo, base)], selection)
       needs.budget.reads -= steps
       tally.count += count
       tally.isUpperBound ||= mayHaveUnwanted && count > 0

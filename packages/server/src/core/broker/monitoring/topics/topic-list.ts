@@ -1,4 +1,4 @@
-/** `jwp topics`, and the levels of the topic tree, from this server's log, archive and retained messages. */
+/** `jwp topics`, and the levels of the topic tree, from this server's log, history and retained messages. */
 import {
   broadcastFilter,
   filterMatches,
@@ -99,9 +99,9 @@ function* eachTopic(
   matches: (topic: string) => boolean,
   visit: (topic: string) => void,
 ): Job<void> {
-  const { logTopics, archive, retained, policies, options } = needs
+  const { logTopics, storedHistory, retained, policies, options } = needs
   const { retentionMs, backlogMs } = options.limits
-  const expired = archive.ages.olderThan(retentionMs)
+  const expired = storedHistory.ages.olderThan(retentionMs)
   const mayHide = expired > 0 || policies.version > 0
   const hasMessages = (name: string): boolean => {
     const topic = name || undefined
@@ -109,7 +109,7 @@ function* eachTopic(
       policies.of(topic)?.ageMs ?? (isDeadLetterTopic(name) ? Math.max(retentionMs, backlogMs) : undefined)
     const floor = Math.max(
       policies.purgedUpTo(topic),
-      ageMs === undefined ? expired : archive.ages.olderThan(ageMs),
+      ageMs === undefined ? expired : storedHistory.ages.olderThan(ageMs),
     )
     return newestOf(needs, name) > floor
   }
@@ -118,7 +118,7 @@ function* eachTopic(
     if (matches(topic) && retained.of(name) === undefined && (!mayHide || hasMessages(name))) visit(topic)
   }
   yield* forEach(logTopics.all, ({ topic }) => consider(topic))
-  yield* forEach(archive.topics.all.values(), ({ topic, count }) => {
+  yield* forEach(storedHistory.topics.all.values(), ({ topic, count }) => {
     if (count > 0 && logTopics.named(topic) === undefined) consider(topic)
   })
   // Iterate over a copy of the topics: an update moves a row to the end of its table, where it would be visited again.
@@ -126,10 +126,10 @@ function* eachTopic(
 }
 
 /** The timestamp of the topic's newest message, or 0 if it has none. */
-function newestOf({ logTopics, archive }: QueryParts, name: string): Timestamp {
+function newestOf({ logTopics, storedHistory }: QueryParts, name: string): Timestamp {
   const logged = logTopics.named(name)
   if (logged !== undefined) return logTopics.newestOf(logged)
-  const row = archive.topics.all.get(name)
+  const row = storedHistory.topics.all.get(name)
   return row === undefined || row.count === 0 ? 0 : row.newestTimestamp
 }
 
@@ -140,7 +140,7 @@ function sortValueOf(needs: QueryParts, topic: string, sort: TopicSort): string 
   if (sort === 'last') return Math.max(newestOf(needs, name), needs.retained.of(name)?.timestamp ?? 0)
   const field = sort === 'messages' ? 'count' : 'bytes'
   const stored =
-    (needs.logTopics.named(name)?.[field] ?? 0) + (needs.archive.topics.all.get(name)?.[field] ?? 0)
+    (needs.logTopics.named(name)?.[field] ?? 0) + (needs.storedHistory.topics.all.get(name)?.[field] ?? 0)
   return sort === 'messages'
     ? Math.min(stored, needs.policies.of(name || undefined)?.messages ?? stored)
     : stored
@@ -191,16 +191,16 @@ function* reportsOf(needs: QueryParts, topics: readonly string[]): Job<Reports> 
 
 /** Totals, per topic, the messages that a history request would return. */
 function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string, Totals>> {
-  const { history, archive, log, logTopics, commit } = needs
+  const { history, storedHistory, log, logTopics, commit } = needs
   const floors = history.policyFloors()
-  // A message that is in both the archive and the log is counted from the log.
+  // A message that is in both the history and the log is counted from the log.
   const { base } = log
   const all = new Map<string, Totals>()
   let reads = maxReads
   for (const name of names) {
     const selection = history.select({ filters: name === '' ? [] : [name], broadcasts: name === '', floors })
-    const row = archive.topics.all.get(name)
-    const counted = row && reads > 0 ? history.archivedTotals(row, [0, base], selection) : undefined
+    const row = storedHistory.topics.all.get(name)
+    const counted = row && reads > 0 ? history.storedTotals(row, [0, base], selection) : undefined
     const { count = 0, bytes = 0 } = counted ?? row ?? {}
     reads -= counted?.steps ?? 0
     all.set(name, { count, bytes, floor: selection.floorOf(name), last: 0 })

@@ -5,7 +5,7 @@
 import { filterCovers, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../../acl/access-rules.js'
 import { firstWhere } from '../../common/first-where.js'
-import { between, coarsened, type Interval } from '../storage/intervals.js'
+import { between, coarsened, type Interval } from './intervals.js'
 
 export interface Loss {
   /** The index and timestamp of the newest lost message. */

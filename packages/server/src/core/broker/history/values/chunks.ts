@@ -2,7 +2,7 @@
 import { countOf, packLog, unpackLog, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import { pooledBytes, uniformFrom } from '@jwp/protocol/internal'
 import type { Voids } from '../../common/voids.js'
-import type { Chunk } from './store.js'
+import type { Chunk } from './chunk-store.js'
 
 /** A batch of consecutive messages, with the log index of the first. */
 export interface Slice {

@@ -6,7 +6,7 @@ import { countBacklog, type Backlog, type DeliveryStart } from '../durable/backl
 import type { ClientState } from '../common/client-state.js'
 import type { LoginRequest } from '../common/login-request.js'
 
-export type ArchivedBacklogNeeds = Pick<HistoryParts, 'log' | 'openReader'>
+export type StoredBacklogNeeds = Pick<HistoryParts, 'log' | 'openReader'>
 
 /** The budget for finding the next message of a backlog. */
 export const searchBytes = 32 * stepBytes
@@ -16,7 +16,7 @@ export const searchBytes = 32 * stepBytes
  * messages that this server has evicted.
  */
 export const openBacklog = (
-  { openReader, log }: ArchivedBacklogNeeds,
+  { openReader, log }: StoredBacklogNeeds,
   subscriber: Omit<ReadRequest, 'end' | 'start'>,
   after: LogIndex,
   upTo: LogIndex = Infinity,
@@ -41,7 +41,7 @@ export const onlyReliable = (durable: readonly string[]) =>
  * @returns undefined while they are being copied, or other servers are being asked
  */
 export function lacksAny(
-  { openReader, log }: ArchivedBacklogNeeds,
+  { openReader, log }: StoredBacklogNeeds,
   { client, filters }: { readonly client: ClientId; readonly filters: readonly string[] },
   indexes: readonly LogIndex[],
   asks: NonNullable<ReadRequest['asks']>,
@@ -58,7 +58,7 @@ export function lacksAny(
  * extensions, it moves past all lost ranges, since a later gap would disconnect that client.
  */
 export function clipToKept(
-  needs: ArchivedBacklogNeeds,
+  needs: StoredBacklogNeeds,
   { id, features }: ClientState,
   { choice }: LoginRequest,
   backlog: Backlog,
@@ -74,16 +74,16 @@ export function clipToKept(
     away,
     ...(features.confirmsDelivery ? {} : { asks: 'none' as const }),
   }
-  const archived = openBacklog(needs, subscriber, after)
-  archived.peek({ bytes: searchBytes })
-  const first = archived.position
-  if (!features.confirmsDelivery) archived.skipTo(archived.missedUpTo)
-  const start = archived.position
+  const stored = openBacklog(needs, subscriber, after)
+  stored.peek({ bytes: searchBytes })
+  const first = stored.position
+  if (!features.confirmsDelivery) stored.skipTo(stored.missedUpTo)
+  const start = stored.position
   // Moving the backlog's start past several lost ranges also skips the stored messages between them, so count those as
   // missed too.
   const passed = countBacklog({ ...backlog, after: first }, start, (from, to) =>
     needs.log.activitiesBetween(from, to),
   )
-  const lost = { missed: archived.takeGap() + Math.max(0, passed - archived.lostIn(first, start)), after }
+  const lost = { missed: stored.takeGap() + Math.max(0, passed - stored.lostIn(first, start)), after }
   return { ...backlog, after: start, skippedRanges: away.filter(([, end]) => end > start), lost }
 }

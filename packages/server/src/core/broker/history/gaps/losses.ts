@@ -7,21 +7,22 @@ import {
   type LogIndex,
   type Timestamp,
 } from '@jwp/protocol'
-import type { Archive } from '../storage/archive.js'
-import { rangesOf, within, without, type Range } from '../storage/ranges.js'
-import type { PolicyTable, Rules } from '../eviction/rules.js'
-import type { Selection } from '../reading/scan.js'
+import type { StoredHistory } from '../storage/stored-history.js'
+import { rangesOf, within, without, type Range } from '../values/ranges.js'
+import type { Policies } from '../../retention/policies.js'
+import type { Rules } from '../eviction/rules.js'
+import type { Selection } from '../values/scan.js'
 import type { CommonParts } from '../../common/parts.js'
-import { between, coarsened, type Interval } from '../storage/intervals.js'
-import { mayConcern, type Interest } from './skipped-topics.js'
+import { between, coarsened, type Interval } from '../values/intervals.js'
+import { mayConcern, type Interest } from '../loss/skipped-topics.js'
 
 export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
-  readonly archive: Pick<
-    Archive,
+  readonly storedHistory: Pick<
+    StoredHistory,
     'ages' | 'coverage' | 'damage' | 'forgotten' | 'skips' | 'topics' | 'untracked'
   >
-  readonly policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>
-  /** Given the archive's missing ranges, returns all ranges that are expected to be copied from other servers. */
+  readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>
+  /** Given the history's missing ranges, returns all ranges that are expected to be copied from other servers. */
   readonly expected: (holes: readonly Range[]) => readonly Range[]
 }
 
@@ -40,13 +41,13 @@ export interface Lost {
 export class Losses {
   constructor(private readonly needs: LossesNeeds) {}
 
-  /** The ranges that were compacted out of the log and are missing from the archive too, in order. */
+  /** The ranges that were compacted out of the log and are missing from the history too, in order. */
   get holes(): Range[] {
-    const { log, archive } = this.needs
+    const { log, storedHistory } = this.needs
     const dropped = rangesOf(log.lineage, 0, log.base)
-    const holes = without(dropped, archive.coverage)
+    const holes = without(dropped, storedHistory.coverage)
     if (holes.length === 0) return holes
-    const covered = within(archive.coverage, dropped)
+    const covered = within(storedHistory.coverage, dropped)
     const end = log.at(log.base + 1)?.timestamp ?? log.lastTimestamp
     return holes.map((hole) => ({
       ...hole,
@@ -88,24 +89,26 @@ export class Losses {
    * @param includesExpected also those that are being copied
    */
   after(index: LogIndex, selection: Selection, includesExpected = false): Interval[] {
-    const { log, archive, expected } = this.needs
+    const { log, storedHistory, expected } = this.needs
     if (index >= log.base) return []
     const { reliableOnly } = selection
-    const lost = filtersOf(selection).flatMap((filter) => archive.forgotten.intervalsOf(filter, selection))
-    for (const row of archive.topics.withRemovals) {
+    const lost = filtersOf(selection).flatMap((filter) =>
+      storedHistory.forgotten.intervalsOf(filter, selection),
+    )
+    for (const row of storedHistory.topics.withRemovals) {
       const removed = reliableOnly ? row.removedReliableIndex : row.removedIndex
       if (removed > index && row.removedTimestamp > selection.floorOf(row.topic))
         lost.push(...between(row.removedIn, index, removed))
     }
     const { holes } = this
     const open = without(holes, includesExpected ? [] : expected(holes))
-    for (const { from, to } of archive.damage.narrowed(open, selection)) lost.push([from, to])
+    for (const { from, to } of storedHistory.damage.narrowed(open, selection)) lost.push([from, to])
     return coarsened(between(lost, index, log.base), maxIntervals)
   }
 
   /** By topic or filter: the index of the newest message that is gone here, although a subscriber waits for it. */
   ofPending(rules: Rules): Map<string, LogIndex> {
-    const { topics, forgotten } = this.needs.archive
+    const { topics, forgotten } = this.needs.storedHistory
     const lacking = new Map<string, LogIndex>()
     const add = (name: string, index: LogIndex, cursor: LogIndex): void => {
       if (index > Math.max(cursor, lacking.get(name) ?? 0)) lacking.set(name, index)
@@ -125,7 +128,7 @@ export class Losses {
   }
 
   get hasSkips(): boolean {
-    return this.needs.archive.skips.rows.length > 0
+    return this.needs.storedHistory.skips.rows.length > 0
   }
 
   /**
@@ -133,13 +136,13 @@ export class Losses {
    * interval that concern the subscriber.
    */
   skippedIn([after, upTo]: Interval, interest: Interest): number {
-    const { archive, log } = this.needs
+    const { storedHistory, log } = this.needs
     const verdicts = new Map<LogIndex, boolean>()
-    return archive.skips.rows
+    return storedHistory.skips.rows
       .filter(([epoch, index]) => {
         if (index <= after || index > upTo || log.epochAt(index) !== epoch) return false
         if (!verdicts.has(index))
-          verdicts.set(index, mayConcern(archive.skips.topicsAt(epoch, index), interest))
+          verdicts.set(index, mayConcern(storedHistory.skips.topicsAt(epoch, index), interest))
         return verdicts.get(index)
       })
       .reduce((sum, [, , , from, to]) => sum + Math.max(0, to - from + 1), 0)
@@ -152,19 +155,19 @@ export class Losses {
 
   /** Whether selected messages between these timestamps may be missing although they have not expired by age. */
   isIncomplete(selection: Selection, after: Timestamp, before: Timestamp): boolean {
-    const { archive, policies, expected } = this.needs
-    for (const { topic, removedTimestamp } of archive.topics.withRemovals) {
+    const { storedHistory, policies, expected } = this.needs
+    for (const { topic, removedTimestamp } of storedHistory.topics.withRemovals) {
       if (removedTimestamp <= after || removedTimestamp <= selection.floorOf(topic)) continue
       if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs, topic)) return true
     }
     const { holes } = this
-    const lacking = [...archive.damage.narrowed(holes, selection), ...expected(holes)]
-    if (lacking.length === 0 && archive.untracked <= after) return false
+    const lacking = [...storedHistory.damage.narrowed(holes, selection), ...expected(holes)]
+    if (lacking.length === 0 && storedHistory.untracked <= after) return false
     return filtersOf(selection).some((filter) => {
       const from = Math.max(after, this.#oldestKeptOf(filter))
       return (
-        Math.min(archive.untracked, archive.forgotten.of(filter, false, selection).timestamp) > from ||
-        lacking.some((range) => overlaps(range, from, before))
+        Math.min(storedHistory.untracked, storedHistory.forgotten.of(filter, false, selection).timestamp) >
+          from || lacking.some((range) => overlaps(range, from, before))
       )
     })
   }
@@ -179,11 +182,14 @@ export class Losses {
 
   /** Selected messages up to this timestamp may be gone, for whatever reason. */
   goneUpTo(selection: Selection): Timestamp {
-    const { archive } = this.needs
-    let gone = Math.max(0, ...archive.damage.narrowed(this.holes, selection).map((hole) => hole.toTimestamp))
+    const { storedHistory } = this.needs
+    let gone = Math.max(
+      0,
+      ...storedHistory.damage.narrowed(this.holes, selection).map((hole) => hole.toTimestamp),
+    )
     for (const filter of filtersOf(selection))
-      gone = Math.max(gone, archive.forgotten.of(filter, false, selection).timestamp)
-    for (const { topic, removedTimestamp } of archive.topics.withRemovals)
+      gone = Math.max(gone, storedHistory.forgotten.of(filter, false, selection).timestamp)
+    for (const { topic, removedTimestamp } of storedHistory.topics.withRemovals)
       if (removedTimestamp > gone && selection.floorOf(topic) < Infinity) gone = removedTimestamp
     return gone
   }
@@ -216,7 +222,7 @@ export class Losses {
    */
   #expiredUpTo(ageMs?: number, name = ''): Timestamp {
     const { retentionMs, backlogMs } = this.needs.options.limits
-    return this.needs.archive.ages.olderThan(
+    return this.needs.storedHistory.ages.olderThan(
       ageMs ?? Math.max(retentionMs, isDeadLetterTopic(name) ? backlogMs : 0),
     )
   }

@@ -13,7 +13,7 @@ import {
 } from '@jwp/protocol'
 import type { Cutoff, CutoffFields } from '../../retention/cutoffs.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
-import type { ArchiveParts } from '../archive-parts.js'
+import type { StorageParts } from '../storage/parts.js'
 import type { PolicyEnds } from './policy-ends.js'
 
 const maxCached = 16_384
@@ -27,7 +27,7 @@ export class CutoffFloors {
   #countedFor = ''
 
   constructor(
-    private readonly needs: ArchiveParts,
+    private readonly needs: StorageParts,
     private readonly policyEnds: Pick<PolicyEnds, 'of'>,
   ) {}
 
@@ -78,15 +78,15 @@ export class CutoffFloors {
    * @returns the timestamp of the newest such message up to `upTo`, or 0 if there is none
    */
   #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
-    const { archive, policies } = this.needs
+    const { storedHistory, policies } = this.needs
     if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
-    const lost = archive.topics.all.get(topic)?.removedTimestamp ?? 0
+    const lost = storedHistory.topics.all.get(topic)?.removedTimestamp ?? 0
     // Stop just before the lost message. If it counted as expired too, readers would not be told of the loss.
     return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
   }
 
   #cutoffOf(scope: string, index: LogIndex): Cutoff {
-    const { archive, log, options, policies } = this.needs
+    const { storedHistory, log, options, policies } = this.needs
     const { retentionMs, backlogMs } = options.limits
     // The entry at `index` may have been replaced by a snapshot. Use the snapshot's timestamp then.
     const timestamp = log.at(index)?.timestamp ?? log.baseline().lastTimestamp
@@ -95,10 +95,12 @@ export class CutoffFloors {
       // A policy that is more specific than the changed filter still governs its topics afterwards, so nothing needs
       // recording for it.
       if (!filterCovers(filter, scope) && filterCovers(scope, filter)) return { filter, upTo: 0 }
-      const upTo = Math.max(archive.ages.olderThan(ageMs), this.policyEnds.of(policy))
+      const upTo = Math.max(storedHistory.ages.olderThan(ageMs), this.policyEnds.of(policy))
       return { filter, upTo: Math.min(upTo, timestamp), ...(messages < Infinity && { messages }) }
     }
-    const byDefault = archive.ages.olderThan(Math.max(retentionMs, isDeadLetterTopic(scope) ? backlogMs : 0))
+    const byDefault = storedHistory.ages.olderThan(
+      Math.max(retentionMs, isDeadLetterTopic(scope) ? backlogMs : 0),
+    )
     return {
       scope,
       index,
@@ -116,9 +118,9 @@ export class CutoffFloors {
    * or 0 if there is none.
    */
   #beyondCount(topic: string, kept: number, upTo: Timestamp): Timestamp {
-    const { archive, log, logTopics } = this.needs
-    if (logTopics.totalsOf(topic).count + (archive.topics.all.get(topic)?.count ?? 0) <= kept) return 0
-    const revision = `${archive.imports} ${log.lastEpoch}`
+    const { storedHistory, log, logTopics } = this.needs
+    if (logTopics.totalsOf(topic).count + (storedHistory.topics.all.get(topic)?.count ?? 0) <= kept) return 0
+    const revision = `${storedHistory.imports} ${log.lastEpoch}`
     if (this.#countedFor !== revision || this.#counted.size >= maxCached) this.#counted.clear()
     this.#countedFor = revision
     const key = `${kept} ${upTo} ${topic}`
@@ -127,9 +129,9 @@ export class CutoffFloors {
   }
 
   #countBack(topic: string, kept: number, upTo: Timestamp): Timestamp {
-    const { archive, logTopics } = this.needs
+    const { storedHistory, logTopics } = this.needs
     let [left, end] = [kept, upTo]
-    // `end` moves back past each batch of messages, so those that are both in the log and in the archive count once.
+    // `end` moves back past each batch of messages, so those that are both in the log and in the history count once.
     const isAmong = (runs: Iterable<readonly [first: Timestamp, count: number]>): boolean => {
       for (const [first, count] of runs) {
         if (first > end) continue
@@ -141,7 +143,7 @@ export class CutoffFloors {
       return false
     }
     if (isAmong(logTopics.runsOf(topic))) return end - left
-    for (const { stretches } of archive.seriesOf(topic, 0, end + 1, true))
+    for (const { stretches } of storedHistory.seriesOf(topic, 0, end + 1, true))
       if (isAmong(stretches.map(({ timestamp, count }) => [timestamp, count] as const).reverse()))
         return end - left
     return 0

@@ -3,10 +3,10 @@
  * expired.
  */
 import { filterCovers, filtersOverlap, isDeadLetterTopic, type LogIndex } from '@jwp/protocol'
-import type { LossCause } from '../../common/loss-ledger.js'
-import { durableCursors } from '../../durable/rows.js'
-import type { HistoryParts } from '../parts.js'
-import type { RulesNeeds } from '../eviction/rules.js'
+import type { LossCause } from '../common/loss-ledger.js'
+import { durableCursors } from '../durable/rows.js'
+import type { HistoryParts } from './parts.js'
+import type { RulesNeeds } from './storage/parts.js'
 
 type Cursor = readonly [filter: string, after: LogIndex, ...unknown[]]
 

@@ -1,10 +1,8 @@
 /** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
-import type { Timestamp } from '@jwp/protocol'
-import type { Bounds } from '../segments/extents.js'
-import type { Found } from '../segments/lookups.js'
-import { cut, type Slice } from '../storage/chunks.js'
-import { bloomKeysOf, type TopicBloomFilter } from '../storage/topic-bloom-filter.js'
-import { mayReadIn, type LostRange } from '../loss/lost-topics.js'
+import type { LogIndex, Timestamp } from '@jwp/protocol'
+import { cut, type Slice } from './chunks.js'
+import { bloomKeysOf, type TopicBloomFilter } from './topic-bloom-filter.js'
+import { mayReadIn, type LostRange } from './lost-topics.js'
 import type { ReadBounds } from '../../acl/access-rules.js'
 import { TopicTree } from '../../common/topic-tree.js'
 
@@ -72,8 +70,29 @@ export class Selection {
   }
 }
 
-export { unbounded } from '../segments/extents.js'
-export type { Found } from '../segments/lookups.js'
+/** All bounds are exclusive. */
+export interface Bounds {
+  readonly afterIndex: LogIndex
+  readonly beforeIndex: LogIndex
+  readonly afterTimestamp: Timestamp
+  readonly beforeTimestamp: Timestamp
+}
+
+export const unbounded: Bounds = {
+  afterIndex: 0,
+  beforeIndex: Infinity,
+  afterTimestamp: 0,
+  beforeTimestamp: Infinity,
+}
+
+/** A progress marker: the scan has no more results before this position, in scan order. */
+export interface Progress {
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  readonly run?: undefined
+}
+
+export type Found = Slice | Progress
 
 export interface Query extends Bounds {
   readonly selection: Selection

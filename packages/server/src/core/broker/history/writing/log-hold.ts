@@ -6,38 +6,38 @@ import type { LogIndex } from '@jwp/protocol'
 import { backlogRanges, type OldestBacklog } from '../../durable/backlog.js'
 import type { TableParts } from '../../mqtt-sessions/parts.js'
 import type { Purges } from '../../retention/purges.js'
-import type { Archiver } from '../archiver.js'
-import { quotasOf } from './rules.js'
+import type { HistoryWriter } from './history-writer.js'
+import { quotasOf } from '../eviction/rules.js'
 
 export interface LogHoldNeeds extends Pick<TableParts, 'log' | 'options' | 'presence'> {
   readonly purges: Pick<Purges, 'rows'>
-  readonly archiver: Pick<Archiver, 'capacity' | 'oldestBacklog'>
+  readonly historyWriter: Pick<HistoryWriter, 'capacity' | 'oldestBacklog'>
 }
 
 /**
- * After a purge, backlogs move from the log to the archive early only if the log fits in this share of the archive's
+ * After a purge, backlogs move from the log to the history early only if the log fits in this share of the history's
  * capacity.
  */
 const releasedShare = 1 / 4
 
 /**
  * The oldest backlog for which the log must keep its entries. Purged messages can be erased only once they leave the
- * log, so entries up to the last purge are released, unless the archive might be unable to keep every backlog in full.
+ * log, so entries up to the last purge are released, unless the history might be unable to keep every backlog in full.
  */
 export function logHold(needs: LogHoldNeeds): OldestBacklog {
-  const { archiver, log, purges } = needs
-  const oldest = archiver.oldestBacklog
+  const { historyWriter, log, purges } = needs
+  const oldest = historyWriter.oldestBacklog
   let purge = 0
   for (const { index } of purges.rows.values()) purge = Math.max(purge, index)
   const isHeld = purge > Math.max(log.base, oldest.from)
   return isHeld && fitsHistory(needs, purge) ? { ...oldest, from: purge } : oldest
 }
 
-function fitsHistory({ archiver, log, options, presence }: LogHoldNeeds, upTo: LogIndex): boolean {
+function fitsHistory({ historyWriter, log, options, presence }: LogHoldNeeds, upTo: LogIndex): boolean {
   const { shareBytes, backlogBytes } = quotasOf(options.limits)
-  if (log.bytes > Math.min(backlogBytes, archiver.capacity * releasedShare)) return false
+  if (log.bytes > Math.min(backlogBytes, historyWriter.capacity * releasedShare)) return false
   if (log.bytes <= shareBytes) return true
-  // The log is larger than the archive's quota for non-durable backlogs (`shareBytes`). Archiving it is then safe only
+  // The log is larger than the history's quota for non-durable backlogs (`shareBytes`). Storing it is then safe only
   // if no offline user has undelivered messages in this range.
   for (const [, row] of presence.rows())
     for (const [from, to] of row.connections.length > 0 ? [] : backlogRanges(row, options.limits.offline)) {

@@ -1,17 +1,17 @@
-/** Scans the archive and the log as one sequence, for `Reader`. */
+/** Scans the history and the log as one sequence, for `Reader`. */
 import { isDeadLetterTopic, ticksPerMs, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../../acl/access-rules.js'
-import { areMostOf, fewTopicsOf, indexFrom, scanEpoch, seriesOfEpoch } from './archive-scan.js'
-import { ScanInterrupted, type Archive } from '../storage/archive.js'
+import { areMostOf, fewTopicsOf, indexFrom, scanEpoch, seriesOfEpoch } from './epoch-scan.js'
+import { ScanInterrupted, type StoredHistory } from '../storage/stored-history.js'
 import { partOf } from '../segments/series.js'
-import type { Interval } from '../storage/intervals.js'
-import { PolicyEnds } from '../eviction/policy-ends.js'
-import { rangesOf, within, without, type Range } from '../storage/ranges.js'
-import { merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
+import type { Interval } from '../values/intervals.js'
+import { PolicyEnds } from './policy-ends.js'
+import { rangesOf, within, without, type Range } from '../values/ranges.js'
+import { merge, Selection, timestampOf, unbounded, type Found, type Query } from '../values/scan.js'
 import type { TopicRow } from '../storage/topic-rows.js'
-import type { ArchiveParts } from '../archive-parts.js'
-import { CutoffFloors } from '../eviction/cutoff-floors.js'
-import type { AgeMark } from '../storage/message-ages.js'
+import type { StorageParts } from '../storage/parts.js'
+import { CutoffFloors } from './cutoff-floors.js'
+import type { AgeMark } from '../values/message-ages.js'
 
 /**
  * Returns the timestamp up to which a topic's retention policy hides its messages. They may still be stored, in the log
@@ -31,7 +31,7 @@ export interface Wanted {
   readonly reliableOnly?: boolean
 }
 
-/** The most topics that `hiddenUpTo` examines in the log, and again in the archive. */
+/** The most topics that `hiddenUpTo` examines in the log, and again in the history. */
 const maxVisited = 10_000
 const maxSelected = 1_024
 /** Bounds the cost of `newestExpired`. */
@@ -43,7 +43,7 @@ export class History {
   readonly policyEnds: PolicyEnds
   readonly cutoffFloors: CutoffFloors
 
-  constructor(private readonly needs: ArchiveParts) {
+  constructor(private readonly needs: StorageParts) {
     this.policyEnds = new PolicyEnds({
       ...needs,
       scan: (query) => this.inTimeOrder(query),
@@ -61,9 +61,9 @@ export class History {
    * A revision string for a forward scan that ends at `end`. The scan stays valid as long as the string is unchanged.
    */
   revisionUpTo(end: LogIndex): string {
-    const { archive, logTopics, policies, log } = this.needs
-    const ofArchive = `${archive.revision} ${policies.version}`
-    return end <= log.base ? ofArchive : `${ofArchive} ${logTopics.revision} ${log.base}`
+    const { storedHistory, logTopics, policies, log } = this.needs
+    const ofStored = `${storedHistory.revision} ${policies.version}`
+    return end <= log.base ? ofStored : `${ofStored} ${logTopics.revision} ${log.base}`
   }
 
   /**
@@ -71,10 +71,12 @@ export class History {
    * none.
    */
   get agesForCopy(): AgeMark[] | undefined {
-    const { archive, log, options, policies } = this.needs
+    const { storedHistory, log, options, policies } = this.needs
     const hasExpired =
-      archive.ages.olderThan(options.limits.retentionMs) > (log.at(log.base + 1)?.timestamp ?? Infinity)
-    return hasExpired || policies.all().some(({ ageMs }) => ageMs < Infinity) ? archive.ages.marks : undefined
+      storedHistory.ages.olderThan(options.limits.retentionMs) > (log.at(log.base + 1)?.timestamp ?? Infinity)
+    return hasExpired || policies.all().some(({ ageMs }) => ageMs < Infinity)
+      ? storedHistory.ages.marks
+      : undefined
   }
 
   /**
@@ -83,8 +85,8 @@ export class History {
    * skipped.
    */
   policyFloors(): PolicyFloors {
-    const { archive, options, policies } = this.needs
-    const expired = archive.ages.olderThan(options.limits.retentionMs)
+    const { storedHistory, options, policies } = this.needs
+    const expired = storedHistory.ages.olderThan(options.limits.retentionMs)
     const known = new Map<string, Timestamp>()
     return (topic) => {
       if (known.has(topic)) return known.get(topic)!
@@ -131,8 +133,8 @@ export class History {
    * scan has not reached.
    */
   hiddenUpTo(selection: Selection): Timestamp {
-    const { archive, logTopics } = this.needs
-    for (const topics of [logTopics.all, archive.topics.matching(selection)]) {
+    const { storedHistory, logTopics } = this.needs
+    for (const topics of [logTopics.all, storedHistory.topics.matching(selection)]) {
       let [visited, selected] = [0, 0]
       for (const { topic } of topics) {
         if (selection.floorOf(topic) < Infinity) selected++
@@ -147,8 +149,8 @@ export class History {
    * limit, or 0 if there is none. If the search takes too long, returns an upper bound.
    */
   newestExpired({ filters, broadcasts }: Selection, since: Timestamp, mayRead: MayRead): Timestamp {
-    const { archive, options, policies } = this.needs
-    const upTo = archive.ages.olderThan(options.limits.retentionMs)
+    const { storedHistory, options, policies } = this.needs
+    const upTo = storedHistory.ages.olderThan(options.limits.retentionMs)
     if (upTo < since || upTo === 0) return 0
     const selection = new Selection(filters, broadcasts, (name) => {
       const topic = name || undefined
@@ -163,23 +165,23 @@ export class History {
   }
 
   /**
-   * Scans this log's messages by index, including archived ones. The last result is a progress marker at the query's
+   * Scans this log's messages by index, including the history's. The last result is a progress marker at the query's
    * bound, unless damage ends the scan early.
    */
   *inLogOrder(query: Query): Generator<Found> {
-    const { log, archive, logTopics } = this.needs
+    const { log, storedHistory, logTopics } = this.needs
     const { isBackward, afterIndex, beforeIndex } = query
     const ranges =
       afterIndex >= log.base ? [] : rangesOf(log.lineageUpTo(log.base), afterIndex, beforeIndex - 1)
     try {
       if (isBackward) yield* logTopics.scan(query)
-      const { layout } = archive
-      const few = ranges.length === 0 ? [] : fewTopicsOf(archive, query)
-      const topics = areMostOf(archive, few) ? undefined : few
+      const { layout } = storedHistory
+      const few = ranges.length === 0 ? [] : fewTopicsOf(storedHistory, query)
+      const topics = areMostOf(storedHistory, few) ? undefined : few
       if (topics?.length !== 0)
         for (const range of isBackward ? ranges.reverse() : ranges)
-          yield* scanRange(archive, layout, range, query, topics)
-      if (ranges.length > 0) archive.assertUnchanged(layout)
+          yield* scanRange(storedHistory, layout, range, query, topics)
+      if (ranges.length > 0) storedHistory.assertUnchanged(layout)
       if (!isBackward) yield* logTopics.scan(query)
       yield isBackward ? { index: afterIndex, timestamp: 0 } : { index: beforeIndex, timestamp: Infinity }
     } catch (error) {
@@ -188,33 +190,34 @@ export class History {
   }
 
   /**
-   * Scans by timestamp. Includes archived messages from the other side of a partition, which have no index in this log.
+   * Scans by timestamp. Includes the history of the other side of a partition, whose messages have no index in this log.
    */
   *inTimeOrder(query: Query): Generator<Found> {
-    const { log, archive, logTopics } = this.needs
+    const { log, storedHistory, logTopics } = this.needs
     const { isBackward, afterTimestamp, beforeTimestamp } = query
-    const { layout } = archive
-    const few = fewTopicsOf(archive, query)
-    const topics = areMostOf(archive, few) ? undefined : few
+    const { layout } = storedHistory
+    const few = fewTopicsOf(storedHistory, query)
+    const topics = areMostOf(storedHistory, few) ? undefined : few
     const scanOf = function* (range: Range): Generator<Found> {
       yield { index: 0, timestamp: isBackward ? range.toTimestamp : range.fromTimestamp }
-      yield* scanRange(archive, layout, range, query, topics)
+      yield* scanRange(storedHistory, layout, range, query, topics)
     }
     const isInTime = (range: Range): boolean =>
       topics?.length !== 0 && range.toTimestamp > afterTimestamp && range.fromTimestamp < beforeTimestamp
     const dropped = rangesOf(log.lineage, 0, log.base)
     // Scan the missing ranges too: a damaged range counts as missing, but may have intact messages.
-    const ours = [...within(archive.coverage, dropped), ...without(dropped, archive.coverage)].filter(
-      isInTime,
-    )
-    const theirs = without(archive.coverage, rangesOf(log.lineage, 0, Infinity)).filter(isInTime)
+    const ours = [
+      ...within(storedHistory.coverage, dropped),
+      ...without(dropped, storedHistory.coverage),
+    ].filter(isInTime)
+    const theirs = without(storedHistory.coverage, rangesOf(log.lineage, 0, Infinity)).filter(isInTime)
     const scans = [
       logTopics.scan(query),
       ...ours.map(scanOf),
       ...theirs.map((range) => this.#unique(scanOf(range), range, isBackward)),
     ]
     try {
-      archive.assertUnchanged(layout)
+      storedHistory.assertUnchanged(layout)
       yield* merge(scans, isBackward)
       yield { index: 0, timestamp: isBackward ? afterTimestamp : beforeTimestamp }
     } catch (error) {
@@ -224,20 +227,20 @@ export class History {
 
   /** The number of selected messages after this index. It reads only indexes. */
   countAfter(afterIndex: LogIndex, selection: Selection): number {
-    const { archive, log, logTopics } = this.needs
+    const { storedHistory, log, logTopics } = this.needs
     let count = logTopics.countAfter(afterIndex, selection)
-    for (const row of afterIndex < log.base ? archive.topics.matching(selection) : [])
-      count += this.archivedTotals(row, [afterIndex, log.base], selection).count
+    for (const row of afterIndex < log.base ? storedHistory.topics.matching(selection) : [])
+      count += this.storedTotals(row, [afterIndex, log.base], selection).count
     return count
   }
 
-  /** Totals one topic's selected messages in the archive, within this range of the log. */
-  archivedTotals(
+  /** Totals one topic's selected messages in the history, within this range of the log. */
+  storedTotals(
     { topic, oldestTimestamp, newestTimestamp }: TopicRow,
     [after, upTo]: Interval,
     selection: Selection,
   ): { count: number; bytes: number; steps: number } {
-    const { archive, log } = this.needs
+    const { storedHistory, log } = this.needs
     const totals = { count: 0, bytes: 0, steps: 1 }
     const afterTimestamp = Math.max(selection.floorOf(topic), oldestTimestamp - 1)
     for (const { epoch, from, to } of rangesOf(log.lineage, after, upTo)) {
@@ -247,7 +250,7 @@ export class History {
         afterTimestamp,
         beforeTimestamp: newestTimestamp + 1,
       }
-      for (const { count, bytes } of seriesOfEpoch(archive, epoch, topic, bounds)) {
+      for (const { count, bytes } of seriesOfEpoch(storedHistory, epoch, topic, bounds)) {
         totals.count += count
         totals.bytes += bytes
         totals.steps++
@@ -257,19 +260,19 @@ export class History {
   }
 
   /**
-   * Whether the archive reaches this timestamp. History from a partition whose clock was ahead can reach beyond this
+   * Whether the history reaches this timestamp. History from a partition whose clock was ahead can reach beyond this
    * log.
    */
   reaches(timestamp: Timestamp): boolean {
-    return this.needs.archive.coverage.some(({ toTimestamp }) => timestamp <= toTimestamp + 1)
+    return this.needs.storedHistory.coverage.some(({ toTimestamp }) => timestamp <= toTimestamp + 1)
   }
 
   /**
    * A log index from which to read in order to get all stored messages from this timestamp on. It precedes any range that
-   * is missing from the archive and may have such messages.
+   * is missing from the history and may have such messages.
    */
   indexBefore(timestamp: Timestamp, end: LogIndex, holes: readonly Range[]): LogIndex {
-    const { log, archive } = this.needs
+    const { log, storedHistory } = this.needs
     let [low, high] = [log.base, Math.max(log.base, end)]
     // Timestamps rise along the log.
     while (low < high) {
@@ -280,7 +283,7 @@ export class History {
     if (low > log.base || log.base === 0) return low
     const hole = holes.find(({ toTimestamp }) => toTimestamp >= timestamp)?.from ?? log.base
     for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
-      const index = indexFrom(archive, epoch, timestamp) ?? Infinity
+      const index = indexFrom(storedHistory, epoch, timestamp) ?? Infinity
       if (index <= to) return Math.min(hole, index - 1)
     }
     return hole
@@ -292,14 +295,14 @@ export class History {
    * `skip` entry, so messages older than the session lifetime are always kept.
    */
   *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
-    const { archive, log, options } = this.needs
+    const { storedHistory, log, options } = this.needs
     const ours = rangesOf(log.lineage, 0, Infinity)
-    const readable = [...archive.coverage, ...ours]
+    const readable = [...storedHistory.coverage, ...ours]
     const expiredUpTo = toTimestamp - options.limits.sessionLifetimeMs * ticksPerMs
     for (const item of scan) {
       if (item.run === undefined || timestampOf(item) <= expiredUpTo) yield item
       else {
-        const parts = archive.skips.uniqueIn(item, ours, readable)
+        const parts = storedHistory.skips.uniqueIn(item, ours, readable)
         yield* isBackward ? parts.reverse() : parts
       }
     }
@@ -307,25 +310,28 @@ export class History {
 
   /** The newest timestamp that the topic's age limit or message count limit excludes. */
   beyondAgeOrCount(topic: string): Timestamp {
-    const { archive, log, logTopics, options, policies } = this.needs
+    const { storedHistory, log, logTopics, options, policies } = this.needs
     const policy = policies.of(topic || undefined)
     const { retentionMs, backlogMs } = options.limits
     // Without a policy, the default age limit applies. Dead letters are kept at least as long as a backlog, since the
     // history is the only place to read them from.
     if (policy === undefined)
-      return archive.ages.olderThan(isDeadLetterTopic(topic) ? Math.max(retentionMs, backlogMs) : retentionMs)
-    const expired = archive.ages.olderThan(policy.ageMs)
+      return storedHistory.ages.olderThan(
+        isDeadLetterTopic(topic) ? Math.max(retentionMs, backlogMs) : retentionMs,
+      )
+    const expired = storedHistory.ages.olderThan(policy.ageMs)
     const inLog = logTopics.totalsOf(topic).count
     if (inLog > policy.messages) return Math.max(expired, logTopics.timestampBehind(topic, policy.messages))
-    const row = archive.topics.all.get(topic)
-    let excess = logTopics.totalsAfter(topic, archive.endIn(log)).count + (row?.count ?? 0) - policy.messages
+    const row = storedHistory.topics.all.get(topic)
+    let excess =
+      logTopics.totalsAfter(topic, storedHistory.endIn(log)).count + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
     // The topic has as many messages as its policy allows, so older, removed messages count as expired rather than
     // lost. `removedTimestamp` may be too high if it was copied from another server, so keep it below the first stored
     // message.
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
-    for (const series of archive.seriesOf(topic)) {
+    for (const series of storedHistory.seriesOf(topic)) {
       if (excess === 0) return removedBefore(series.firstTimestamp)
       if (excess <= series.count) return Math.max(expired, partOf(series, 0, excess).lastTimestamp)
       excess -= series.count
@@ -335,23 +341,23 @@ export class History {
 }
 
 /**
- * Scans one archived range.
+ * Scans one stored range.
  * @throws ScanInterrupted as soon as the next result might skip messages
  */
 function* scanRange(
-  archive: Archive,
+  storedHistory: StoredHistory,
   layout: number,
   range: Range,
   query: Query,
   topics: ReturnType<typeof fewTopicsOf>,
 ): Generator<Found> {
-  archive.assertUnchanged(layout)
-  for (const item of scanEpoch(archive, range.epoch, narrowed(query, range), topics)) {
-    archive.assertUnchanged(layout)
+  storedHistory.assertUnchanged(layout)
+  for (const item of scanEpoch(storedHistory, range.epoch, narrowed(query, range), topics)) {
+    storedHistory.assertUnchanged(layout)
     yield item
-    archive.assertUnchanged(layout)
+    storedHistory.assertUnchanged(layout)
   }
-  archive.assertUnchanged(layout)
+  storedHistory.assertUnchanged(layout)
 }
 
 const narrowed = (query: Query, { from, to }: Range): Query => ({

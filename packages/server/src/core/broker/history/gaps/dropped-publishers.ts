@@ -4,8 +4,8 @@
  */
 import type { LogIndex, LogRun, PublisherId } from '@jwp/protocol'
 import { numberAt, publisherAt, topicAt } from '@jwp/protocol/internal'
-import type { ArchiveParts } from '../archive-parts.js'
-import { isReliable } from '../eviction/rules.js'
+import type { StorageParts } from '../storage/parts.js'
+import { isReliable } from '../values/reliability.js'
 
 /** One publisher's dropped messages on one topic. */
 export interface DroppedSeries {
@@ -31,7 +31,9 @@ export class DroppedPublishers {
   #after: LogIndex = Infinity
   #upTo: LogIndex | undefined
 
-  constructor(private readonly needs: Pick<ArchiveParts, 'archive' | 'log' | 'persistent' | 'platform'>) {}
+  constructor(
+    private readonly needs: Pick<StorageParts, 'storedHistory' | 'log' | 'persistent' | 'platform'>,
+  ) {}
 
   /** The series with dropped messages after this index. Undefined if the record does not reach back so far. */
   since(after: LogIndex): DroppedSeries[] | undefined {
@@ -73,7 +75,8 @@ export class DroppedPublishers {
     }
     series.index = index
     series.n = n
-    if (!isReliable(run, k, this.needs.platform, (ageMs) => this.needs.archive.ages.olderThan(ageMs))) return
+    if (!isReliable(run, k, this.needs.platform, (ageMs) => this.needs.storedHistory.ages.olderThan(ageMs)))
+      return
     series.reliableIndex = index
     series.reliableN = n
   }

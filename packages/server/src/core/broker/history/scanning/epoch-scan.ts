@@ -1,20 +1,20 @@
-/** Scans the archived messages of one epoch: a few topics through the indexes, or many by reading everything. */
+/** Scans the stored messages of one epoch: a few topics through the indexes, or many by reading everything. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
-import { bytesIn } from '../eviction/fair-shares.js'
-import { extentsWithin, unbounded, type Bounds } from '../segments/extents.js'
-import { mayHave, scanPages, seriesIn, type Found } from '../segments/lookups.js'
+import { bytesIn } from '../values/fair-shares.js'
+import { extentsWithin } from '../segments/extents.js'
+import { merge, unbounded, type Bounds, type Found, type Query } from '../values/scan.js'
+import { mayHave, scanPages, seriesIn } from '../segments/lookups.js'
 import { addLive, type Series, type Stretch } from '../segments/series.js'
-import type { Archive } from '../storage/archive.js'
+import type { StoredHistory } from '../storage/stored-history.js'
 import type { TopicRow } from '../storage/topic-rows.js'
-import { merge, type Query } from './scan.js'
 
 /** Up to this many topics are read through the indexes, at one lookup per topic and segment. */
 const maxSeeks = 256
 /** A scan of one topic reports its progress after passing this many extents that lack it. */
 const skipsPerStep = 64
 
-/** The archived topics that have messages for this query, or undefined if there are too many to read one by one. */
-export function fewTopicsOf({ topics }: Archive, { selection }: Query): TopicRow[] | undefined {
+/** The stored topics that have messages for this query, or undefined if there are too many to read one by one. */
+export function fewTopicsOf({ topics }: StoredHistory, { selection }: Query): TopicRow[] | undefined {
   const rows = new Set<TopicRow>()
   for (const row of topics.matching(selection))
     if (row.count > 0 && rows.add(row).size > maxSeeks) return undefined
@@ -22,29 +22,28 @@ export function fewTopicsOf({ topics }: Archive, { selection }: Query): TopicRow
 }
 
 /** Whether reading everything is cheaper than looking these topics up. */
-export const areMostOf = ({ topics }: Archive, rows: readonly TopicRow[] = []): boolean =>
+export const areMostOf = ({ topics }: StoredHistory, rows: readonly TopicRow[] = []): boolean =>
   rows.length > 8 && 2 * bytesIn(rows) > topics.bytes
 
 export function* scanEpoch(
-  archive: Archive,
+  storedHistory: StoredHistory,
   epoch: Epoch,
   query: Query,
   topics: readonly TopicRow[] | undefined,
 ): Generator<Found> {
-  const { segments } = archive.store
-  for (const extent of extentsWithin(segments.extents.of(epoch), query, query.isBackward)) {
-    if (topics === undefined) yield* scanPages(segments, extent, query)
-    else
-      return yield* merge(
-        topics.map((row) => scanTopic(archive, epoch, row, query)),
-        query.isBackward,
-      )
-  }
+  const { segments } = storedHistory.store
+  const extents = extentsWithin(segments.extents.of(epoch), query, query.isBackward)
+  if (topics === undefined) for (const extent of extents) yield* scanPages(segments, extent, query)
+  else if (extents.next().done !== true)
+    yield* merge(
+      topics.map((row) => scanTopic(storedHistory, epoch, row, query)),
+      query.isBackward,
+    )
 }
 
 /** A topic's messages of one epoch, without reading them. */
 export function* seriesOfEpoch(
-  { store }: Archive,
+  { store }: StoredHistory,
   epoch: Epoch,
   topic: string,
   bounds: Bounds,
@@ -54,7 +53,11 @@ export function* seriesOfEpoch(
 }
 
 /** The index of the epoch's first stored message from this timestamp on. */
-export function indexFrom({ store }: Archive, epoch: Epoch, timestamp: Timestamp): LogIndex | undefined {
+export function indexFrom(
+  { store }: StoredHistory,
+  epoch: Epoch,
+  timestamp: Timestamp,
+): LogIndex | undefined {
   const { segments } = store
   const bounds = { ...unbounded, afterTimestamp: timestamp - 1 }
   for (const extent of extentsWithin(segments.extents.of(epoch), bounds, false)) {
@@ -74,8 +77,13 @@ export function indexFrom({ store }: Archive, epoch: Epoch, timestamp: Timestamp
  * Yields each position before it looks or reads there, so that a merged scan does that only where it arrives. The reads
  * start small and grow, since a page of history may need only one message of the topic.
  */
-function* scanTopic(archive: Archive, epoch: Epoch, row: TopicRow, query: Query): Generator<Found> {
-  const { segments } = archive.store
+function* scanTopic(
+  storedHistory: StoredHistory,
+  epoch: Epoch,
+  row: TopicRow,
+  query: Query,
+): Generator<Found> {
+  const { segments } = storedHistory.store
   const { isBackward, afterIndex, beforeIndex } = query
   const { topic } = row
   const afterTimestamp = Math.max(
@@ -100,7 +108,7 @@ function* scanTopic(archive: Archive, epoch: Epoch, row: TopicRow, query: Query)
         yield isBackward
           ? { index: index + count - 1, timestamp: timestamp + count - 1 }
           : { index, timestamp }
-        const slices = archive.read({ extent, stretches })
+        const slices = storedHistory.read({ extent, stretches })
         yield* isBackward ? slices.reverse() : slices
         if (done + most >= all.length) break
       }

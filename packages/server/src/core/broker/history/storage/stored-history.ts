@@ -1,7 +1,7 @@
 /** The messages that have left the log, and the records of what is missing. Changes go to the store as one write. */
 import type { LogIndex, LossStatus, Timestamp } from '@jwp/protocol'
 import type { LogView } from '../../../replication/services.js'
-import type { PolicyTable } from '../eviction/rules.js'
+import type { Policies } from '../../retention/policies.js'
 import { Damage } from '../loss/damage.js'
 import { ExpiryMarks } from '../loss/expiry-marks.js'
 import { Skips } from '../loss/skips.js'
@@ -12,17 +12,17 @@ import type { Source } from '../segments/segment.js'
 import { SegmentStore } from '../segments/segment-store.js'
 import type { Series } from '../segments/series.js'
 import { exportChunks, type HistoryCopy } from './chunk-export.js'
-import type { Slice } from './chunks.js'
-import { MessageAges } from './message-ages.js'
-import { union, within, without, type Range } from './ranges.js'
-import type { ArchiveState } from './state.js'
+import type { Slice } from '../values/chunks.js'
+import { MessageAges } from '../values/message-ages.js'
+import { union, within, without, type Range } from '../values/ranges.js'
+import type { HistoryState } from './state.js'
 import { StoreFiles } from './store-files.js'
 import { TopicRows } from './topic-rows.js'
 
 /** Thrown when a scan has met damage, or its messages have moved. It must be opened again. */
 export class ScanInterrupted extends Error {}
 
-export class Archive {
+export class StoredHistory {
   readonly topics = new TopicRows()
   readonly forgotten: ExpiryMarks
   readonly ages = new MessageAges()
@@ -46,7 +46,7 @@ export class Archive {
   damagedRanges: readonly Range[] = []
   /** The loss counts that were stored before the last restart. */
   readonly earlierLosses: readonly LossStatus[]
-  /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
+  /** The ranges that were stored, whatever has been removed from them since. Replaced on each change. */
   #coverage: readonly Range[]
   /** The ranges for the next write. Undefined if the coverage has not changed since the last. */
   #staged: Range[] | undefined
@@ -57,12 +57,12 @@ export class Archive {
 
   constructor(
     readonly files: HistoryFiles,
-    policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>,
+    policies: Pick<Policies, 'all' | 'covering' | 'of'>,
     private readonly warn: (info: string) => void = () => undefined,
   ) {
     this.store = new SegmentStore(files, this.topics)
     const { stored } = this.store
-    const state = stored?.state as ArchiveState | undefined
+    const state = stored?.state as HistoryState | undefined
     this.downtimeMs = stored === undefined ? 0 : files.downtimeSince(stored.moment)
     this.forgotten = new ExpiryMarks(policies)
     this.damage = new Damage(state?.damage)
@@ -92,7 +92,7 @@ export class Archive {
   }
 
   /**
-   * The log index up to which messages are archived or being written, and so are included in the totals in `topics`.
+   * The log index up to which messages are stored or being written, and so are included in the totals in `topics`.
    * With a disk, the log may still hold them too, so callers use this to avoid counting them twice.
    */
   endIn(log: Pick<LogView, 'base' | 'epochAt'>): LogIndex {
@@ -112,7 +112,7 @@ export class Archive {
     return this.#staged !== undefined || this.topics.hasChanged || this.store.hasChanged
   }
 
-  get state(): ArchiveState {
+  get state(): HistoryState {
     const { coverage, skips, untracked } = this
     const { rows: forgotten, tracked, byName } = this.forgotten
     return {
@@ -135,7 +135,7 @@ export class Archive {
   }
 
   /**
-   * Adds a range that the archive does not cover yet, replacing any messages left over from damage.
+   * Adds a range that the history does not cover yet, replacing any messages left over from damage.
    * @param slices the messages to keep, in log order
    */
   add(range: Range, slices: readonly ClassifiedSlice[], source: Source): void {
@@ -200,7 +200,7 @@ export class Archive {
     this.#interruptions = this.layout + 1
     this.topics.clear()
     this.store = new SegmentStore(this.files, this.topics)
-    this.#coverage = (this.store.stored?.state as ArchiveState | undefined)?.coverage ?? []
+    this.#coverage = (this.store.stored?.state as HistoryState | undefined)?.coverage ?? []
     this.damage.rows = []
     this.imports++
     this.#staged = []

@@ -4,9 +4,8 @@
  * Reads are synchronous and small. Writes are atomic, and run one at a time.
  */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
-import type { FileWrite } from '../segments/files.js'
 
-/** The entries (`from`, `to`] of one epoch, archived together. Batches of one epoch never overlap. */
+/** The entries (`from`, `to`] of one epoch, stored together. Batches of one epoch never overlap. */
 export interface Batch {
   readonly epoch: Epoch
   readonly from: LogIndex
@@ -73,10 +72,3 @@ export interface HistoryStore {
   /** A lower bound for the time between the previous server process's last write and the opening of the store. */
   readonly downtimeMs: number
 }
-
-/** Only one write runs at a time. The shell answers with `history-stored`, `history-replaced` or `store-failed`. */
-export type HistoryEffect =
-  /** For `disk.history`. */
-  | { readonly type: 'store-history'; readonly write: HistoryWrite }
-  /** For `disk.historyFiles`. */
-  | { readonly type: 'write-history'; readonly write: FileWrite }

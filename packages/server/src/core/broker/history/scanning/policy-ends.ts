@@ -1,19 +1,18 @@
 /**
  * Finds the boundary of a retention policy's byte limit: the newest message that does not fit, counting both the log
- * and the archive. The archive keeps that message, hidden from readers, so that the boundary can be found again after a
+ * and the history. The history keeps that message, hidden from readers, so that the boundary can be found again after a
  * restart, or by a server that copies the history.
  */
 import { broadcastFilter, type Timestamp } from '@jwp/protocol'
 import type { RetentionPolicy } from '../../retention/policies.js'
-import type { ArchiveParts } from '../archive-parts.js'
+import type { StorageParts } from '../storage/parts.js'
 import { maxRecordBytes } from '../segments/record.js'
 import { startOf, stretchOf, type Stretch } from '../segments/series.js'
-import { bytesIn } from './fair-shares.js'
-import { maxExactBytes } from './rules.js'
-import { merge, Selection, unbounded, type Found, type Query } from '../reading/scan.js'
+import { bytesIn } from '../values/fair-shares.js'
+import { merge, Selection, unbounded, type Found, type Query } from '../values/scan.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
-export interface PolicyEndsNeeds extends ArchiveParts {
+export interface PolicyEndsNeeds extends StorageParts {
   readonly scan: (query: Query) => Iterable<Found>
   /** The timestamp up to which purges and the policy's other limits hide a topic's messages. */
   readonly hiddenUpTo: (topic: string) => Timestamp
@@ -26,6 +25,12 @@ export interface PolicyEndsNeeds extends ArchiveParts {
 const freeSteps = 2_000
 const stepsPerMs = 50
 const runsPerStep = 16
+
+/**
+ * A retention policy's byte limit is enforced exactly up to this size, by reading the messages. Larger limits are
+ * enforced by the sizes in the indexes, which include each message's overhead.
+ */
+const maxExactBytes = 2_097_152
 
 interface End {
   /**
@@ -53,14 +58,14 @@ export class PolicyEnds {
   }
 
   /**
-   * The timestamp up to which the policy's byte limit excludes messages. Call only while no additions to the archive
+   * The timestamp up to which the policy's byte limit excludes messages. Call only while no additions to the history
    * are staged.
    */
   of(policy: RetentionPolicy): Timestamp {
     if (policy.bytes === Infinity) return 0
-    const { archive, commit, time } = this.needs
+    const { storedHistory, commit, time } = this.needs
     const last = this.#last(policy)
-    const revision = `${commit.applied} ${archive.revision} ${archive.imports}`
+    const revision = `${commit.applied} ${storedHistory.revision} ${storedHistory.imports}`
     if (last !== undefined && (last.revision === revision || time.nowMs < last.untilMs)) return last.upTo
     this.#steps = 0
     const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#bySizes(policy)
@@ -106,13 +111,13 @@ export class PolicyEnds {
   }
 
   #bySizes(policy: RetentionPolicy): Timestamp {
-    const { archive, log, logTopics, policies } = this.needs
-    if (archive.topics.bytes + log.bytes <= policy.bytes) return 0
+    const { storedHistory, log, logTopics, policies } = this.needs
+    if (storedHistory.topics.bytes + log.bytes <= policy.bytes) return 0
     const selection = this.#topicsOf(policy, (topic) => policies.purgedUpTo(topic || undefined))
-    const { upTo, left, runs } = logTopics.newestWithin(policy.bytes, selection, archive.endIn(log))
+    const { upTo, left, runs } = logTopics.newestWithin(policy.bytes, selection, storedHistory.endIn(log))
     this.#steps += runs / runsPerStep
     if (left < 0) return upTo
-    const rows = [...archive.topics.matching(selection)].filter(
+    const rows = [...storedHistory.topics.matching(selection)].filter(
       ({ topic, count }) => count > 0 && selection.floorOf(topic) < Infinity,
     )
     const excess = { bytes: bytesIn(rows) - left }
@@ -139,7 +144,7 @@ export class PolicyEnds {
     fineBytes: number,
   ): Generator<Found> {
     yield { index: 0, timestamp: oldestTimestamp }
-    for (const series of this.needs.archive.seriesOf(topic)) {
+    for (const series of this.needs.storedHistory.seriesOf(topic)) {
       const whole = { timestamp: series.lastTimestamp, count: 1, bytes: series.bytes }
       const parts = excess.bytes > fineBytes + series.bytes ? [whole] : series.stretches
       for (const part of parts) {

@@ -1,19 +1,19 @@
 /**
  * Lists the topics of the messages that this server's log has dropped, for the `skip` entry that replaces them in a
- * merge. After a restart or beyond its size limit, `DroppedPublishers` cannot tell them. The archive then does, since
+ * merge. After a restart or beyond its size limit, `DroppedPublishers` cannot tell them. The history then does, since
  * it either stores each such message or has recorded its removal.
  */
 import { isReservedTopic, type LogIndex, type PublisherId, type Timestamp } from '@jwp/protocol'
 import type { SkippedTopicList, TopicNames } from '@jwp/protocol/internal'
 import type { LogView } from '../../../replication/services.js'
-import type { Archive } from '../storage/archive.js'
+import type { StoredHistory } from '../storage/stored-history.js'
 import type { DroppedPublishers } from './dropped-publishers.js'
 import type { Losses } from './losses.js'
-import { LostTopics } from './lost-topics.js'
+import { LostTopics } from '../values/lost-topics.js'
 
 export interface DroppedTopicsNeeds {
   readonly log: Pick<LogView, 'base' | 'epochAt'>
-  readonly archive: Pick<Archive, 'forgotten' | 'seriesOf' | 'skips' | 'topics'>
+  readonly storedHistory: Pick<StoredHistory, 'forgotten' | 'seriesOf' | 'skips' | 'topics'>
   readonly droppedPublishers: Pick<DroppedPublishers, 'since'>
   readonly losses: Pick<Losses, 'holes'>
 }
@@ -45,7 +45,7 @@ export function droppedTopics(
     { filters: new Set(), ranges: [] },
   ]
   const recorded = needs.droppedPublishers.since(after)
-  if (recorded === undefined && !addArchived(needs, after, [reliable, others])) return undefined
+  if (recorded === undefined && !addStored(needs, after, [reliable, others])) return undefined
   if (!addSkipped(needs, after, [reliable, others])) return undefined
   return (loggedOf) => {
     for (const { publisher, topic, n, reliableIndex, reliableN } of recorded ?? []) {
@@ -57,15 +57,15 @@ export function droppedTopics(
 }
 
 /**
- * Adds the topics that the archive has seen. It does not know their publishers, so this includes messages that the
+ * Adds the topics that the history has seen. It does not know their publishers, so this includes messages that the
  * other side has too.
  * @returns false if some topics are not known
  */
-function addArchived(needs: DroppedTopicsNeeds, after: LogIndex, [reliable, others]: Lists): boolean {
-  const { archive, losses } = needs
-  const { ranges, unnamed } = archive.forgotten.byName
+function addStored(needs: DroppedTopicsNeeds, after: LogIndex, [reliable, others]: Lists): boolean {
+  const { storedHistory, losses } = needs
+  const { ranges, unnamed } = storedHistory.forgotten.byName
   if (unnamed.index > after || losses.holes.some(({ to }) => to > after)) return false
-  for (const { topic, count, newestTimestamp, reliableUpTo, ...row } of archive.topics.all.values()) {
+  for (const { topic, count, newestTimestamp, reliableUpTo, ...row } of storedHistory.topics.all.values()) {
     const storesAny = (upTo: Timestamp): boolean => count > 0 && storesAfter(needs, topic, upTo, after)
     const isStored = storesAny(newestTimestamp)
     if (row.removedReliableIndex > after || (isStored && storesAny(reliableUpTo))) reliable.filters.add(topic)
@@ -78,13 +78,13 @@ function addArchived(needs: DroppedTopicsNeeds, after: LogIndex, [reliable, othe
 
 /** Adds the topics of dropped `skip` entries of an earlier merge. @returns false if some topics are not known */
 function addSkipped(
-  { archive, log }: DroppedTopicsNeeds,
+  { storedHistory, log }: DroppedTopicsNeeds,
   after: LogIndex,
   [reliable, others]: Lists,
 ): boolean {
-  for (const [epoch, index] of archive.skips.positions) {
+  for (const [epoch, index] of storedHistory.skips.positions) {
     if (index <= after || index > log.base || log.epochAt(index) !== epoch) continue
-    const earlier = archive.skips.topicsAt(epoch, index)
+    const earlier = storedHistory.skips.topicsAt(epoch, index)
     if (earlier === undefined) return false
     add(reliable, earlier.reliable)
     add(others, earlier.others)
@@ -94,13 +94,13 @@ function addSkipped(
 
 /** Whether the topic's newest message up to this timestamp may lie after the index. */
 function storesAfter(
-  { archive, log }: DroppedTopicsNeeds,
+  { storedHistory, log }: DroppedTopicsNeeds,
   topic: string,
   upTo: Timestamp,
   after: LogIndex,
 ): boolean {
   // A message that was copied from another side of a partition has an index of another log, and may hide one of ours.
-  for (const { last, extent } of archive.seriesOf(topic, 0, upTo + 1, true))
+  for (const { last, extent } of storedHistory.seriesOf(topic, 0, upTo + 1, true))
     return last > after || log.epochAt(last) !== extent.epoch
   return false
 }

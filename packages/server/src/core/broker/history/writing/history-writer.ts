@@ -1,23 +1,23 @@
-/** Moves messages from the log to the archive, schedules eviction, and hands each write to the store. */
+/** Moves messages from the log to the history, schedules eviction, and hands each write to the store. */
 import { maxBatchBytes, type LogEntry, type LogIndex, type Timestamp } from '@jwp/protocol'
-import type { OldEntries } from '../../replication/host.js'
-import { type LogProjection, type Restart } from '../../replication/services.js'
-import type { OldestBacklog } from '../durable/backlog.js'
-import type { RetentionPolicy } from '../retention/policies.js'
-import { MemoryFiles } from './segments/memory-files.js'
-import type { Slice } from './storage/chunks.js'
-import { Admission } from './eviction/admission.js'
-import { Eviction } from './eviction/eviction.js'
-import { Expiry, type ExpiryNeeds } from './eviction/expiry.js'
-import type { Losses } from './loss/losses.js'
-import { skippedTopicsAt } from './loss/skipped-topics.js'
-import { StoreFiles } from './storage/store-files.js'
-import { PendingFilters } from './eviction/pending-filters.js'
-import { PendingSessions } from './eviction/pending-sessions.js'
-import { PendingUsers } from './eviction/pending-users.js'
-import { rangesOf, within, without, type Range } from './storage/ranges.js'
-import { Removals } from './eviction/removals.js'
-import { Rules } from './eviction/rules.js'
+import type { OldEntries } from '../../../replication/host.js'
+import { type LogProjection, type Restart } from '../../../replication/services.js'
+import type { OldestBacklog } from '../../durable/backlog.js'
+import type { RetentionPolicy } from '../../retention/policies.js'
+import { MemoryFiles } from '../segments/memory-files.js'
+import type { Slice } from '../values/chunks.js'
+import { Admission } from '../eviction/admission.js'
+import { Eviction } from '../eviction/eviction.js'
+import { Expiry, type ExpiryNeeds } from '../eviction/expiry.js'
+import type { Losses } from '../gaps/losses.js'
+import { skippedTopicsAt } from '../loss/skipped-topics.js'
+import { StoreFiles } from '../storage/store-files.js'
+import { PendingFilters } from '../eviction/pending-filters.js'
+import { PendingSessions } from '../eviction/pending-sessions.js'
+import { PendingUsers } from '../eviction/pending-users.js'
+import { rangesOf, within, without, type Range } from '../values/ranges.js'
+import { Removals } from '../eviction/removals.js'
+import { Rules } from '../eviction/rules.js'
 
 /** The most runs to judge and sort at once. */
 const maxBatchRuns = 8_192
@@ -36,11 +36,11 @@ const storeAgesEveryMs = 5_000
 /** The additional delay before message ages are stored if there are no new messages. */
 const storeIdleAgesAfterMs = 55_000
 
-export interface ArchiverNeeds extends ExpiryNeeds {
+export interface HistoryWriterNeeds extends ExpiryNeeds {
   readonly losses: Pick<Losses, 'ofPending' | 'unfilled'>
 }
 
-export class Archiver implements LogProjection {
+export class HistoryWriter implements LogProjection {
   readonly #removals: Removals
   readonly #eviction: Eviction
   readonly #expiry: Expiry
@@ -63,7 +63,7 @@ export class Archiver implements LogProjection {
   #enforced = -1
   #enforcing = -1
 
-  constructor(private readonly needs: ArchiverNeeds) {
+  constructor(private readonly needs: HistoryWriterNeeds) {
     this.#sessions = new PendingSessions(needs.persistent, this.#durable)
     this.#users = new PendingUsers(needs.presence, needs.options.limits.offline)
     this.#removals = new Removals(needs)
@@ -71,10 +71,10 @@ export class Archiver implements LogProjection {
     this.#expiry = new Expiry(needs, this.#removals)
   }
 
-  /** Whether additions to the archive must wait, because a write is in progress or space must be freed first. */
+  /** Whether additions to the history must wait, because a write is in progress or space must be freed first. */
   get isBusy(): boolean {
-    const { archive } = this.needs
-    return archive.isWriting || archive.store.needsSpace || this.#eviction.isOverCapacity
+    const { storedHistory } = this.needs
+    return storedHistory.isWriting || storedHistory.store.needsSpace || this.#eviction.isOverCapacity
   }
 
   get capacity(): number {
@@ -87,7 +87,7 @@ export class Archiver implements LogProjection {
 
   /** The disk's free space and its thresholds. Undefined without a disk, or if its size is unknown. */
   get disk(): { free: number; floor: number; reserve: number } | undefined {
-    const { spareBytes: free } = this.needs.archive.store
+    const { spareBytes: free } = this.needs.storedHistory.store
     const { floorBytes: floor, reserveBytes } = this.#eviction.floor
     return free === Infinity ? undefined : { free, floor, reserve: Math.floor(reserveBytes) }
   }
@@ -100,13 +100,13 @@ export class Archiver implements LogProjection {
     return this.needs.losses.ofPending(this.#rules())
   }
 
-  /** Archives the oldest entries of the log. @returns the index up to which the log may drop entries */
-  archive(upTo: LogIndex, old: OldEntries): LogIndex {
-    const { log, archive } = this.needs
+  /** Takes the oldest entries of the log. @returns the index up to which the log may drop entries */
+  take(upTo: LogIndex, old: OldEntries): LogIndex {
+    const { log, storedHistory } = this.needs
     if (upTo <= log.base) return upTo
-    const missing = without(rangesOf(log.lineageUpTo(upTo), log.base, upTo), archive.coverage)
+    const missing = without(rangesOf(log.lineageUpTo(upTo), log.base, upTo), storedHistory.coverage)
     const covered = missing[0]?.from ?? upTo
-    if (covered > log.base || archive.isWriting) return covered
+    if (covered > log.base || storedHistory.isWriting) return covered
     this.#eviction.watchDisk(
       () => this.#rules(),
       () => [...log.mixedRunsBetween(log.base + 1, upTo)].reduce((sum, run) => sum + run.byteLength, 0),
@@ -114,75 +114,75 @@ export class Archiver implements LogProjection {
     if (this.isBusy) return covered
     const admission = new Admission(this.needs, this.#rules(upTo, old), this.#eviction, this.#removals)
     // Eviction runs only after the write, so the write must fit in the space that is free now.
-    const maxBytes = archive.topics.bytes + archive.store.spareBytes * maxWriteShare
+    const maxBytes = storedHistory.topics.bytes + storedHistory.store.spareBytes * maxWriteShare
     for (const range of missing)
       for (const [batch, slices] of this.#batchesOf(range))
-        if (archive.topics.bytes <= maxBytes) archive.add(batch, admission.keep(slices), 'log')
+        if (storedHistory.topics.bytes <= maxBytes) storedHistory.add(batch, admission.keep(slices), 'log')
     this.write()
-    return archive.isWriting ? covered : upTo
+    return storedHistory.isWriting ? covered : upTo
   }
 
   tick(): void {
-    const { archive, time, log, policies, lossLedger } = this.needs
+    const { storedHistory, time, log, policies, lossLedger } = this.needs
     this.#resumeLosses()
-    archive.ages.look(log.lastTimestamp, time.nowMs)
-    if (archive.isWriting) return
+    storedHistory.ages.look(log.lastTimestamp, time.nowMs)
+    if (storedHistory.isWriting) return
     this.#eviction.watchDisk(() => this.#rules())
     if (time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
     if (this.#eviction.isDue) this.#eviction.makeRoom(this.#rules())
-    else if (archive.topics.all.size === 0) this.#finishEnforcing()
+    else if (storedHistory.topics.all.size === 0) this.#finishEnforcing()
     else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
     else if (this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs) this.#expire()
     const areAgesDue =
-      time.nowMs >= this.#nextAgesMs && (archive.ages.newest !== this.#storedAge || this.#areAgesStale)
+      time.nowMs >= this.#nextAgesMs && (storedHistory.ages.newest !== this.#storedAge || this.#areAgesStale)
     const isDue = areAgesDue || lossLedger.revision !== this.#storedLosses
-    if (archive.hasChanged || (isDue && archive.files.isVolatile !== true)) return this.write()
-    if (time.nowMs < (archive.store.nextMs ?? Infinity)) return
-    archive.store.maintain(time.nowMs, this.#eviction.limit)
-    if (archive.hasChanged) this.#flush()
+    if (storedHistory.hasChanged || (isDue && storedHistory.files.isVolatile !== true)) return this.write()
+    if (time.nowMs < (storedHistory.store.nextMs ?? Infinity)) return
+    storedHistory.store.maintain(time.nowMs, this.#eviction.limit)
+    if (storedHistory.hasChanged) this.#flush()
   }
 
   nextDeadlineMs(): number | undefined {
-    const { archive, time, policies } = this.needs
-    if (archive.isWriting) return undefined
-    const { nextMs } = archive.store
+    const { storedHistory, time, policies } = this.needs
+    if (storedHistory.isWriting) return undefined
+    const { nextMs } = storedHistory.store
     const storeMs = nextMs === undefined ? undefined : Math.max(time.nowMs, nextMs)
-    if (archive.topics.all.size === 0) return storeMs
+    if (storedHistory.topics.all.size === 0) return storeMs
     const isChanged = time.nowMs >= this.#pausedUntilMs && this.#enforced !== policies.version
     return isChanged || this.#eviction.isDue ? time.nowMs : Math.min(this.#nextExpiryMs, storeMs ?? Infinity)
   }
 
   /**
-   * Stores the archive's staged changes, together with a step of the store's background work. With a disk, the write is
+   * Stores the history's staged changes, together with a step of the store's background work. With a disk, the write is
    * asynchronous, and ends with the `history-stored` input.
    */
   write(): void {
-    this.needs.archive.store.maintain(this.needs.time.nowMs, this.#eviction.limit)
+    this.needs.storedHistory.store.maintain(this.needs.time.nowMs, this.#eviction.limit)
     this.#flush()
   }
 
   #flush(): void {
-    const { archive, outbox, time, lossLedger } = this.needs
-    const { files } = archive
+    const { storedHistory, outbox, time, lossLedger } = this.needs
+    const { files } = storedHistory
     this.#resumeLosses()
-    const write = archive.takeWrite(lossLedger.status)
+    const write = storedHistory.takeWrite(lossLedger.status)
     this.#storedLosses = lossLedger.revision
-    this.#storedAge = archive.ages.newest
+    this.#storedAge = storedHistory.ages.newest
     this.#nextAgesMs = time.nowMs + storeAgesEveryMs
     if (files instanceof StoreFiles)
       return outbox.push({ type: 'store-history', write: files.translate(write) })
     if (!(files instanceof MemoryFiles && files.isVolatile))
       return outbox.push({ type: 'write-history', write })
     files.write(write)
-    archive.written()
+    storedHistory.written()
   }
 
   apply({ kind, epoch }: LogEntry, index: LogIndex): void {
-    const { archive, log } = this.needs
+    const { storedHistory, log } = this.needs
     if (kind !== 'skip') return
     const origin = log.skipOriginAt(index)
     const topics = skippedTopicsAt(log, index)
-    archive.skips.add(
+    storedHistory.skips.add(
       log.skippedAt(index).map((skip) => [epoch, index, ...skip]),
       origin && [[epoch, index, rangesOf(origin.lineage, origin.after, Infinity)]],
       topics && [[epoch, index, topics]],
@@ -190,7 +190,7 @@ export class Archiver implements LogProjection {
   }
 
   truncateTo(): void {
-    this.needs.archive.ages.truncateTo(this.needs.log.lastTimestamp)
+    this.needs.storedHistory.ages.truncateTo(this.needs.log.lastTimestamp)
   }
 
   /**
@@ -198,15 +198,15 @@ export class Archiver implements LogProjection {
    * that refer to the old log's diverged part.
    */
   restart({ common, commonWithRoot = common, base }: Restart): void {
-    const { archive, log, time } = this.needs
+    const { storedHistory, log, time } = this.needs
     this.#pausedUntilMs = time.nowMs + catchUpMs
-    archive.revise()
+    storedHistory.revise()
     if (common >= log.base) return
     // Keep the loss records up to `commonWithRoot`, where the old log diverges from the root's. Entries up to there are
-    // not archived again, so nothing would recreate those records.
-    archive.topics.truncateTo(commonWithRoot)
-    archive.forgotten.truncateTo(commonWithRoot)
-    archive.ages.truncateTo(base.lastTimestamp)
+    // not stored again, so nothing would recreate those records.
+    storedHistory.topics.truncateTo(commonWithRoot)
+    storedHistory.forgotten.truncateTo(commonWithRoot)
+    storedHistory.ages.truncateTo(base.lastTimestamp)
   }
 
   /**
@@ -214,19 +214,19 @@ export class Archiver implements LogProjection {
    * make expired messages readable again.
    */
   get #areAgesStale(): boolean {
-    const { archive, logTopics, time } = this.needs
+    const { storedHistory, logTopics, time } = this.needs
     return (
       time.nowMs >= this.#nextAgesMs + storeIdleAgesAfterMs &&
-      (archive.topics.count > 0 || logTopics.heapBytes > 0)
+      (storedHistory.topics.count > 0 || logTopics.heapBytes > 0)
     )
   }
 
   /** Restores the stored loss counts. The constructor cannot, because the current time is not known there. */
   #resumeLosses(): void {
     if (this.#storedLosses !== undefined) return
-    const { archive, lossLedger } = this.needs
+    const { storedHistory, lossLedger } = this.needs
     this.#storedLosses = 0
-    lossLedger.resume(archive.earlierLosses, archive.downtimeMs)
+    lossLedger.resume(storedHistory.earlierLosses, storedHistory.downtimeMs)
   }
 
   #expire(): void {
@@ -241,15 +241,15 @@ export class Archiver implements LogProjection {
 
   /** Every message that the current policies and purges remove is dead now, so a purge's erasure can begin. */
   #finishEnforcing(): void {
-    const { archive, policies } = this.needs
-    if (this.#enforced !== policies.version) archive.store.eraseSoon()
+    const { storedHistory, policies } = this.needs
+    if (this.#enforced !== policies.version) storedHistory.store.eraseSoon()
     this.#enforced = policies.version
   }
 
   #reviewLosses(): void {
-    const { archive, log } = this.needs
-    if (archive.skips.hasLongLists)
-      archive.skips.forgetLongListsUpTo(Math.min(log.base, this.#rules().durable.oldestCursor))
+    const { storedHistory, log } = this.needs
+    if (storedHistory.skips.hasLongLists)
+      storedHistory.skips.forgetLongListsUpTo(Math.min(log.base, this.#rules().durable.oldestCursor))
     this.#reportHoles()
   }
 
@@ -258,15 +258,15 @@ export class Archiver implements LogProjection {
    * only if a subscriber is waiting for it.
    */
   #reportHoles(): void {
-    const { archive, log, losses, lossLedger, time } = this.needs
+    const { storedHistory, log, losses, lossLedger, time } = this.needs
     this.#nextHolesMs = time.nowMs + expireEveryMs
-    this.#reported = without(this.#reported, archive.coverage)
+    this.#reported = without(this.#reported, storedHistory.coverage)
     const holes = without(losses.unfilled, this.#reported)
     if (holes.length === 0) return
     this.#reported = [...this.#reported, ...holes]
     const cursor = this.#rules().durable.oldestCursor
     for (const hole of holes) {
-      const isDamaged = within([hole], archive.damagedRanges).length > 0
+      const isDamaged = within([hole], storedHistory.damagedRanges).length > 0
       const kind = cursor < hole.to ? 'pending' : 'history'
       if (kind === 'history' && !isDamaged) continue
       const count = log.activitiesBetween(
@@ -278,22 +278,22 @@ export class Archiver implements LogProjection {
   }
 
   /**
-   * Builds the rules that decide which messages the archive keeps. With a disk, messages are archived before the log
-   * drops them, so the rules must consider waiting subscribers up to the end of the archive, not just up to `upTo`.
+   * Builds the rules that decide which messages the history keeps. With a disk, messages are stored before the log
+   * drops them, so the rules must consider waiting subscribers up to the end of the history, not just up to `upTo`.
    */
   #rules(upTo = this.needs.log.base, old?: OldEntries): Rules {
-    const { archive } = this.needs
+    const { storedHistory } = this.needs
     const { cutoffFloors, policyEnds } = this.needs.history
-    archive.forgotten.addPolicies()
-    const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    // While archiving, reuse the cached timestamp at which each policy's byte limit ends. Recomputing it would count
-    // the messages being archived twice.
+    storedHistory.forgotten.addPolicies()
+    const end = storedHistory.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
+    // While storing, reuse the cached timestamp at which each policy's byte limit ends. Recomputing it would count
+    // the messages being stored twice.
     const endOf = (policy: RetentionPolicy): Timestamp =>
       old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
     this.#sessions.update(end)
     const rules = new Rules(
       this.needs,
-      archive.ages,
+      storedHistory.ages,
       this.#durable,
       this.#users,
       endOf,
@@ -301,7 +301,7 @@ export class Archiver implements LogProjection {
       end,
       old,
     )
-    archive.forgotten.trackOnly(this.#durable)
+    storedHistory.forgotten.trackOnly(this.#durable)
     return rules
   }
 

@@ -1,0 +1,30 @@
+/** What the components of the history share. */
+import type { LogIndex } from '@jwp/protocol'
+import type { Effects } from '../../../base/outbox.js'
+import type { CommonParts } from '../../common/parts.js'
+import type { StoredHistory } from './stored-history.js'
+import type { LogTopics } from './log-topics.js'
+import type { TableParts } from '../../mqtt-sessions/parts.js'
+import type { PendingFilter } from '../../mqtt-sessions/rows.js'
+import type { FileWrite } from '../segments/files.js'
+import type { HistoryWrite } from '../values/chunk-store.js'
+
+/** Only one write runs at a time. The shell answers with `history-stored`, `history-replaced` or `store-failed`. */
+export type HistoryEffect =
+  /** For `disk.history`. */
+  | { readonly type: 'store-history'; readonly write: HistoryWrite }
+  /** For `disk.historyFiles`. */
+  | { readonly type: 'write-history'; readonly write: FileWrite }
+
+export interface RulesNeeds extends Pick<
+  TableParts,
+  'log' | 'options' | 'persistent' | 'platform' | 'policies' | 'presence'
+> {
+  readonly groups: { pending(upTo: LogIndex): Iterable<PendingFilter> }
+}
+
+export interface StorageParts extends CommonParts, RulesNeeds {
+  readonly outbox: CommonParts['outbox'] & Effects<HistoryEffect>
+  readonly storedHistory: StoredHistory
+  readonly logTopics: LogTopics
+}
