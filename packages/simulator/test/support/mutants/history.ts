@@ -68,8 +68,8 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'purged messages are removed, but not overwritten',
     file: 'server/dist/core/broker/history/segments/cleaner.js',
-    from: 'this.#isUrgent ? 0 : nowMs + eraseAfterMs',
-    to: 'nowMs + eraseAfterMs',
+    from: 'this.#isUrgent ? 0 : nowMs + delayMs',
+    to: 'Infinity',
     in: 'history',
   },
   {

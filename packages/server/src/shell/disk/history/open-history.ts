@@ -48,13 +48,18 @@ export async function openHistory(options: HistoryOptions): Promise<OpenHistory>
 export async function reclaimHistory(options: HistoryOptions): Promise<void> {
   const folder = join(options.path, historyFolder)
   const { freeBytes = Infinity } = (await measureDisk(folder)) ?? {}
-  if (freeBytes >= startBytes || isFormat1(folder) || existsSync(join(options.path, oldHistoryFolder))) return
+  if (freeBytes >= startBytes || existsSync(join(options.path, oldHistoryFolder))) return
   const unlock = lockForProcess(join(options.path, 'server'))
-  const files = await openFolder(options, historyFolder)
   try {
-    for (const write of new ClosedHistory(files).reclaim()) await files.write(write)
+    if (isFormat1(folder))
+      return await (await import('./format-1/migrate.js')).reclaimOldHistory(folder, options.sync)
+    const files = await openFolder(options, historyFolder)
+    try {
+      for (const write of new ClosedHistory(files).reclaim()) await files.write(write)
+    } finally {
+      files.close()
+    }
   } finally {
-    files.close()
     unlock()
   }
 }

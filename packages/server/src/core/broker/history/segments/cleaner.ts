@@ -11,8 +11,11 @@ import type { Segment } from './segment.js'
 import type { Segments } from './segments.js'
 import { addLive, startOf, stretchOf, type Stretch } from './series.js'
 
-/** Dead messages are overwritten in place after this time. Most segments are dropped sooner, which saves the writes. */
-const eraseAfterMs = 600_000
+/**
+ * Dead messages are overwritten in place after a time that grows with the size of their segments, so that this takes
+ * little of the disk's time. Large segments are mostly dropped sooner, which saves the writes.
+ */
+const erasure = { bytesPerMs: 100, minMs: 5_000, maxMs: 600_000 }
 /** Dead messages may take the files this much beyond the history's size limit. */
 const slackShare = 0.04
 /** With this much free space, no write waits for compaction, and compaction need not free space as it goes. */
@@ -220,10 +223,13 @@ export class Cleaner {
 
   /** Overwrites dead messages that are due. @returns whether more are */
   #erase(nowMs: number): boolean {
+    const dirty = [...this.segments.byId.values()].filter(({ isDirty }) => isDirty)
+    const neededMs = dirty.reduce((sum, { length }) => sum + length, 0) / erasure.bytesPerMs
+    const delayMs = Math.min(erasure.maxMs, Math.max(erasure.minMs, Math.ceil(neededMs)))
+    for (const segment of dirty)
+      if (this.#isUrgent || !this.#dueMs.has(segment))
+        this.#dueMs.set(segment, this.#isUrgent ? 0 : nowMs + delayMs)
     let bytes = 0
-    for (const segment of this.segments.byId.values())
-      if (segment.isDirty && (this.#isUrgent || !this.#dueMs.has(segment)))
-        this.#dueMs.set(segment, this.#isUrgent ? 0 : nowMs + eraseAfterMs)
     this.#isUrgent = false
     for (const [segment, dueMs] of this.#dueMs) {
       if (dueMs > nowMs || segment.liveCount === 0) continue

@@ -54,8 +54,9 @@ export class ChunkImport {
     this.#damage = state?.importing?.damage ?? []
   }
 
-  get fileBytes(): number {
-    return this.#store.fileBytes
+  /** The size of the messages so far, with their indexes. */
+  get bytes(): number {
+    return this.#topics.bytes
   }
 
   /** Adds all chunks of one batch. */

@@ -4,8 +4,9 @@
  * and resumes after a crash.
  */
 
+import { statSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
-import { ChunkImport, MemoryFiles, UnusableManifest } from '@jwp/server/core/internal'
+import { ChunkImport, MemoryFiles, UnusableManifest, type ByteRange } from '@jwp/server/core/internal'
 import { CannotStart } from '../../../server-process-options.js'
 import { isDamage } from '../../record.js'
 import { historyFolder, moveAside, oldHistoryFolder } from '../../set-aside.js'
@@ -19,14 +20,16 @@ import {
   segmentName,
   type HistoryOptions,
 } from '../folders.js'
+import { checkIndex } from './index-check.js'
 import { OldHistory } from './old-history.js'
 
 const mebibyte = 1_048_576
 const writeBytes = 4 * mebibyte
+const blockBytes = 4_096
 const reportEveryMs = 5_000
-/** The size in the new format is estimated from this many batches. Indexes and error add a quarter. */
+/** The size in the new format is estimated from this many batches. */
 const samples = 32
-const safetyFactor = 1.25
+const safetyFactor = 1.02
 
 interface Survey {
   /** The size of all chunks. */
@@ -105,8 +108,37 @@ async function convert(options: HistoryOptions, isNew: boolean, warn: (info: str
   onProgress(`migrated ${inMebibytes(survey.bytes)} of history; to roll back, run jwp downgrade first`)
 }
 
+/** Frees the disk blocks that no chunk uses, which needs no free space and leaves the folder valid. */
+export async function reclaimOldHistory(folder: string, sync: boolean): Promise<void> {
+  if ((await checkIndex(folder)) !== undefined) return
+  await using(await OldHistory.open(folder, sync), async (old) => {
+    const lengths = [...old.files.list()].filter(([name]) => isSegment(name))
+    const used = new Map(
+      lengths.map(([name, length]) => [name, new Uint8Array(Math.ceil(length / blockBytes))]),
+    )
+    for (const batch of old.batches())
+      for (const { segment, offset, chunk } of batch)
+        used
+          .get(segmentName(segment))
+          ?.fill(1, offset / blockBytes, Math.ceil((offset + chunk.length) / blockBytes))
+    for (const [name, blocks] of used) {
+      const ranges: ByteRange[] = []
+      for (
+        let [from, to] = [0, 0];
+        (from = blocks.indexOf(0, to)) >= 0;
+        ranges.push([from * blockBytes, to * blockBytes])
+      )
+        to = blocks.includes(1, from) ? blocks.indexOf(1, from) : blocks.length
+      await old.files.write([[{ does: 'erase', name, ranges, frees: true }]])
+    }
+  })
+}
+
 function surveyOf(old: OldHistory): Survey {
-  const lengths = new Map([...old.files.list()].filter(([name]) => isSegment(name)))
+  const names = [...old.files.list().keys()].filter(isSegment)
+  // A file may have holes.
+  const sizeOf = ({ size, blocks }: Stats): number => Math.min(size, 512 * blocks || size)
+  const lengths = new Map(names.map((name) => [name, sizeOf(statSync(old.files.pathOf(name)))]))
   const neededUntil = new Map([...lengths.keys()].map((name) => [name, 0]))
   const fileBytes = [...lengths.values()].reduce((sum, length) => sum + length, 0)
   /** By number of batches, the size of their chunks. */
@@ -121,7 +153,7 @@ function surveyOf(old: OldHistory): Survey {
     const trial = new ChunkImport(new MemoryFiles(true))
     trial.add(old.read(batch))
     sampled = { count: sampled.count + 1, bytes: sampled.bytes + bytes }
-    converted += trial.fileBytes
+    converted += trial.bytes
   }
   const ratio = (safetyFactor * converted) / Math.max(1, sampled.bytes)
   let [peak, freed] = [0, 0]
