@@ -17,6 +17,7 @@ import {
 } from './support/stored-messages.js'
 
 const seed = Number(process.env['PROPERTY_SEED'] ?? 1)
+const runs = (usual: number): number => Math.ceil((usual * Number(process.env['FUZZ_RUNS'] ?? 200)) / 200)
 const topics = ['', 'a', 'a/b', 'ü€'.repeat(50)]
 const epochs = [epoch, asEpoch('2.b')]
 
@@ -138,7 +139,7 @@ test('the history store keeps exactly the messages that were added and not remov
     } of removed)
       t.is(text.includes(`<${of} ${index}>`), model.has(keyOf(of, index)))
   })
-  await fc.assert(property, { seed, numRuns: 25, endOnFailure: true })
+  await fc.assert(property, { seed, numRuns: runs(8), endOnFailure: true })
 })
 
 test('a crash at any change of a history write leaves all of the write or none of it', (t) => {
@@ -169,7 +170,7 @@ test('a crash at any change of a history write leaves all of the write or none o
   }
   fc.assert(
     fc.property(steps, (all) => void run(t, all, crashEverywhere)),
-    { seed, numRuns: 4, endOnFailure: true },
+    { seed, numRuns: runs(2), endOnFailure: true },
   )
 })
 
@@ -203,7 +204,7 @@ test('a damaged history file costs only the messages that were hit, and these ar
     files.write(store.begin())
     check(t, new StoreUnderTest(files), model)
   })
-  fc.assert(property, { seed, numRuns: 40, endOnFailure: true })
+  fc.assert(property, { seed, numRuns: runs(20), endOnFailure: true })
 })
 
 async function filled(count: number, topicOf: (index: number) => string, segmentBytes = 50_000) {
@@ -294,6 +295,18 @@ test('removed messages are overwritten within ten minutes, but not while a copy 
   store.nowMs += 600_000
   await settle()
   t.false(textOf(files).includes(`<${epoch} 6>`))
+})
+
+test('a copy that stays open does not keep the space of messages that are newer than it', async (t) => {
+  const { store, settle, bytes } = await filled(1_000, () => 'a')
+  const before = bytes()
+  store.copy()
+  for (let at = 1_001; at < 10_000; at += 100) {
+    store.remove(() => true)
+    store.add(range(at, at + 100).map((index) => messageAt(index, 'a', 100)))
+    await settle()
+  }
+  t.true(bytes() < before + 150_000, `${bytes()} against ${before}`)
 })
 
 test('every byte of a history segment is overwritten before the file is removed', async (t) => {

@@ -47,7 +47,7 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'a brief shortage of disk space evicts history immediately',
     file: 'server/dist/core/broker/history/eviction/disk-floor.js',
-    from: 'nowMs - this.#sinceMs >= lastsMs',
+    from: 'time.nowMs - this.#sinceMs >= lastsMs',
     to: 'true',
     in: 'history',
   },

@@ -84,7 +84,7 @@ export class Expiry {
     if (row.count === 0 || removals.isSpent || Math.min(reliable, leased) === Infinity) return
     this.#thinSettled(row, rules, judge)
     this.#thin(row, rules, judge)
-    if (thinned.bytes <= rules.backlogBytes || reliable === Infinity) return
+    if (thinned.bytes <= rules.backlogBytes) return
     // What is left for MQTT sessions exceeds their quota. Unfinished jobs have a quota of their own.
     let leasedBytes = 0
     const spares = (series: Series): boolean => {

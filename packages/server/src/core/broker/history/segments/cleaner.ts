@@ -43,12 +43,14 @@ export class Cleaner {
   /** The segments whose dead pages have been given back in place. */
   readonly #hollowed = new WeakSet<Segment>()
 
-  constructor(private readonly segments: Segments) {}
+  /** @param isPinned whether a backup still reads the segment, which must then stay as it is */
+  constructor(
+    private readonly segments: Segments,
+    private readonly isPinned: (segment: Segment) => boolean,
+  ) {}
 
   get deadBytes(): number {
-    let bytes = 0
-    for (const { length, liveLength } of this.segments.byId.values()) bytes += length - liveLength
-    return bytes
+    return deadBytesIn(this.segments.byId.values())
   }
 
   /** Whether the disk is so full that the log needs the space of dead messages. */
@@ -64,13 +66,13 @@ export class Cleaner {
   /** @param excessBytes by how much the files exceed `limitBytes`, the history's size limit */
   step(nowMs: number, limitBytes: number, excessBytes: number): void {
     const { segmentBytes, files } = this.segments
-    const before = this.deadBytes
+    // The dead messages of pinned segments cannot be helped, so they do not count against the limit.
+    const liveExcess = excessBytes - this.deadBytes
     const mustDrop = this.#drop()
-    const dead = this.deadBytes
+    const dead = deadBytesIn(this.#unpinned)
     const slack = Math.max(limitBytes * slackShare, 2 * segmentBytes)
-    const excess = dead > slack / 2 ? excessBytes - (before - dead) : 0
-    let live = 0
-    for (const { liveLength } of this.segments.byId.values()) live += liveLength
+    const excess = dead > slack / 2 ? liveExcess + dead : 0
+    const live = this.#unpinned.reduce((sum, { liveLength }) => sum + liveLength, 0)
     const isPressed = this.isDiskShort || excess > 1.5 * slack
     const isWasteful = dead > Math.min(files.freeBytes, Math.max(live, 2 * segmentBytes)) || excess > slack
     const hasCompacted =
@@ -80,17 +82,16 @@ export class Cleaner {
     this.hasMore = this.#erase(nowMs) || mustDrop || hasCompacted
   }
 
-  /** Does nothing in this step, because a backup reads the files. */
-  pause(): void {
-    this.hasMore = this.needsSpace = false
-  }
-
   written(): void {
     for (const segment of this.#erased.splice(0)) {
       if (segment.unerased.next(0, segment.count, true) < segment.count || !this.#has(segment)) continue
       segment.isDirty = false
       this.segments.changed(segment)
     }
+  }
+
+  get #unpinned(): Segment[] {
+    return [...this.segments.byId.values()].filter((segment) => !this.isPinned(segment))
   }
 
   #has({ id }: Segment): boolean {
@@ -108,7 +109,7 @@ export class Cleaner {
       bytes += length
     }
     while (orphans.length > 0 && bytes < stepBytes.drop) remove(...orphans.pop()!)
-    for (const segment of segments.byId.values()) {
+    for (const segment of this.#unpinned) {
       if (segment.liveCount > 0) continue
       if (bytes >= stepBytes.drop) return true
       segments.drop(segment)
@@ -121,7 +122,7 @@ export class Cleaner {
   /** The oldest segment that is less than half live, so that neighbours in the log meet again; else the sparsest. */
   #victim(): Segment | undefined {
     let [victim, least]: [Segment | undefined, number] = [undefined, 1]
-    for (const segment of this.segments.byId.values()) {
+    for (const segment of this.#unpinned) {
       const share = segment.liveLength / segment.length
       if (share < 0.5) return segment
       if (share < least) [victim, least] = [segment, share]
@@ -138,7 +139,8 @@ export class Cleaner {
     const { segments } = this
     const { freeBytes } = segments.files
     const current = this.#compacting
-    const segment = current !== undefined && this.#has(current) ? current : this.#victim()
+    const segment =
+      current !== undefined && this.#has(current) && !this.isPinned(current) ? current : this.#victim()
     this.#compacting = undefined
     if (segment === undefined || segment.unwritten !== undefined) return segment !== undefined
     segment.source = undefined
@@ -232,7 +234,7 @@ export class Cleaner {
     let bytes = 0
     this.#isUrgent = false
     for (const [segment, dueMs] of this.#dueMs) {
-      if (dueMs > nowMs || segment.liveCount === 0) continue
+      if (dueMs > nowMs || segment.liveCount === 0 || this.isPinned(segment)) continue
       const { unerased, count, name } = segment
       const ranges: ByteRange[] = []
       let at = 0
@@ -249,6 +251,12 @@ export class Cleaner {
     }
     return false
   }
+}
+
+function deadBytesIn(segments: Iterable<Segment>): number {
+  let bytes = 0
+  for (const { length, liveLength } of segments) bytes += length - liveLength
+  return bytes
 }
 
 /** The bytes to overwrite in a page. Headers stay while the page has live messages, to keep it quick to parse. */

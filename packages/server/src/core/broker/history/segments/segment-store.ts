@@ -33,7 +33,7 @@ export interface TopicTable extends Totals {
   takeChanges(): Commit['topics']
 }
 
-/** The stored messages as of one moment. Until `release`, nothing is overwritten or compacted. */
+/** The stored messages as of one moment. Until `release`, their segments are not overwritten or compacted. */
 export interface Snapshot {
   readonly extents: readonly Extent[]
   /** The marks of dead messages, by segment. */
@@ -77,7 +77,10 @@ export class SegmentStore {
       repairIndex(segments, it),
     ))
     const manifest = (this.#manifest = new Manifest(files))
-    this.#cleaner = new Cleaner(segments)
+    this.#cleaner = new Cleaner(
+      segments,
+      ({ id }) => this.#snapshots.size > 0 && [...this.#snapshots].some(({ dead }) => dead.has(id)),
+    )
     this.#scrubber = new Scrubber(segments, () => (manifest.isClean &&= manifest.isIntact()))
     const commits = manifest.takeCommits()
     recover(segments, commits, (records) => topics.load(records))
@@ -151,9 +154,7 @@ export class SegmentStore {
       )
       for (const snapshot of this.#snapshots) snapshot.release()
     }
-    // During a backup, compaction would only use more space.
-    if (this.#snapshots.size > 0) cleaner.pause()
-    else cleaner.step(nowMs, limitBytes, this.fileBytes - limitBytes)
+    cleaner.step(nowMs, limitBytes, this.fileBytes - limitBytes)
     const isBusy = this.seal() || cleaner.hasMore
     const pauseMs = cleaner.needsSpace ? 0 : isBusy ? busyPauseMs : idlePauseMs
     this.#nextMs = Math.min(nowMs + pauseMs, this.#scrubber.nextMs ?? Infinity)

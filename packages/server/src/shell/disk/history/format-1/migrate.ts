@@ -1,12 +1,18 @@
 /**
  * Migrates the history from format 1. The old folder is renamed, and its batches are imported into a new one. Each write
- * records the progress, and the old segments that are no longer needed go after it, so the migration needs little space
+ * records the progress, and the old chunks that it has imported are freed after it, so the migration needs little space
  * and resumes after a crash.
  */
 
 import { statSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
-import { ChunkImport, MemoryFiles, UnusableManifest, type ByteRange } from '@jwp/server/core/internal'
+import {
+  ChunkImport,
+  MemoryFiles,
+  UnusableManifest,
+  type ByteRange,
+  type FileChange,
+} from '@jwp/server/core/internal'
 import { CannotStart } from '../../../server-process-options.js'
 import { isDamage } from '../../record.js'
 import { historyFolder, moveAside, oldHistoryFolder } from '../../set-aside.js'
@@ -20,11 +26,13 @@ import {
   segmentName,
   type HistoryOptions,
 } from '../folders.js'
+import type { DiskFiles } from '../disk-files.js'
 import { checkIndex } from './index-check.js'
 import { OldHistory } from './old-history.js'
+import type { StoredChunk } from './rows.js'
 
 const mebibyte = 1_048_576
-const writeBytes = 4 * mebibyte
+const writeBytes = 2 * mebibyte
 const blockBytes = 4_096
 const reportEveryMs = 5_000
 /** The size in the new format is estimated from this many batches. */
@@ -36,8 +44,8 @@ interface Survey {
   readonly bytes: number
   /** By old segment file, the number of batches after which it is no longer needed. */
   readonly neededUntil: Map<string, number>
-  /** The most additional space that the migration takes at any time. */
-  readonly peakBytes: number
+  /** The most additional space that the migration takes at any time, if files can have holes and if they cannot. */
+  readonly peakBytes: readonly [withHoles: number, without: number]
 }
 
 /** @throws CannotStart or a system error */
@@ -74,29 +82,35 @@ async function convert(options: HistoryOptions, isNew: boolean, warn: (info: str
     `${isNew ? 'migrating' : 'resuming the migration of'} the history in ${path} from format 1: checking it`,
   )
   await OldHistory.verify(folder, warn)
-  const survey = await using(await OldHistory.open(folder, sync), (old) => {
+  const survey = await using(await OldHistory.open(folder, sync), async (old) => {
     const found = surveyOf(old)
-    if (isNew && found.peakBytes > old.files.freeBytes)
+    const { freeBytes } = old.files
+    const [least, most] = found.peakBytes
+    const needed = most > freeBytes && (await supportsHoles(old.files)) ? Math.min(least, most) : most
+    if (isNew && needed > freeBytes)
       throw new CannotStart(
         'data',
-        `migrating the history in ${folder} needs ${inMebibytes(found.peakBytes)} of free disk space, but only ${inMebibytes(old.files.freeBytes)} are free: free up space, or start the previous release, since nothing has changed`,
+        `migrating the history in ${folder} needs ${inMebibytes(needed)} of free disk space, but only ${inMebibytes(freeBytes)} are free: free up space, or start the previous release, since nothing has changed`,
       )
-    return Promise.resolve(found)
+    return found
   })
   if (isNew) await renameFolder(options, historyFolder, oldHistoryFolder)
   const files = await openFolder(options, historyFolder)
   const old = await OldHistory.open(join(path, oldHistoryFolder), sync)
   await using(old, async () => {
     const chunks = new ChunkImport(files)
+    const imported: StoredChunk[] = []
     let [batches, bytes, writtenBytes, reportedMs] = [0, 0, 0, performance.now()]
     for (const batch of old.batches()) {
       for (const { chunk } of batch) bytes += chunk.length
       if (++batches <= chunks.batches) continue
       chunks.add(old.read(batch))
+      imported.push(...batch)
       if (bytes < writtenBytes + writeBytes) continue
       writtenBytes = bytes
       await files.write(chunks.takeWrite())
       chunks.written()
+      await old.files.write([releaseOf(imported.splice(0))])
       for (const [name, until] of survey.neededUntil)
         if (until <= batches && survey.neededUntil.delete(name)) await old.files.write([erasureOf(name)])
       if (performance.now() < reportedMs + reportEveryMs) continue
@@ -134,6 +148,35 @@ export async function reclaimOldHistory(folder: string, sync: boolean): Promise<
   })
 }
 
+/** The changes that overwrite these chunks, and free their disk blocks. */
+function releaseOf(chunks: StoredChunk[]): FileChange[] {
+  const bySegment = new Map<number, [from: number, to: number][]>()
+  for (const { segment, offset, chunk } of chunks.sort((a, b) => a.offset - b.offset)) {
+    const ranges = bySegment.get(segment) ?? bySegment.set(segment, []).get(segment)!
+    if (ranges.at(-1)?.[1] === offset) ranges.at(-1)![1] += chunk.length
+    else ranges.push([offset, offset + chunk.length])
+  }
+  return Array.from(bySegment, ([id, ranges]) => ({
+    does: 'erase',
+    name: segmentName(id),
+    ranges,
+    frees: true,
+  }))
+}
+
+async function supportsHoles(files: DiskFiles): Promise<boolean> {
+  const [name, bytes] = ['trial', new Uint8Array(16 * blockBytes).fill(1)]
+  try {
+    await files.write([[{ does: 'write', name, offset: 0, bytes }]])
+    await files.write([[{ does: 'erase', name, ranges: [[0, bytes.length]], frees: true }]])
+    return 512 * statSync(files.pathOf(name)).blocks < bytes.length
+  } catch {
+    return false
+  } finally {
+    await files.write([[{ does: 'remove', name }]])
+  }
+}
+
 function surveyOf(old: OldHistory): Survey {
   const names = [...old.files.list().keys()].filter(isSegment)
   // A file may have holes.
@@ -161,7 +204,12 @@ function surveyOf(old: OldHistory): Survey {
     peak = Math.max(peak, ratio * Math.min(totals.at(-1)!, totals[until]! + writeBytes) - freed)
     freed += lengths.get(name) ?? 0
   }
-  return { bytes: totals.at(-1)!, neededUntil, peakBytes: peak + mebibyte }
+  const growth = Math.max(0, ratio - 1) * totals.at(-1)!
+  return {
+    bytes: totals.at(-1)!,
+    neededUntil,
+    peakBytes: [growth + 2 * writeBytes + mebibyte, peak + mebibyte],
+  }
 }
 
 const using = <Result>(old: OldHistory, work: (old: OldHistory) => Promise<Result>): Promise<Result> =>
