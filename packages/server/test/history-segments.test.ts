@@ -309,6 +309,39 @@ test('a copy that stays open does not keep the space of messages that are newer 
   t.true(bytes() < before + 150_000, `${bytes()} against ${before}`)
 })
 
+test('an erasure that has failed is repeated', async (t) => {
+  const { files, store, settle } = await filled(1_000, () => 'a')
+  store.remove((index) => index === 5)
+  store.store.eraseSoon()
+  files.write([
+    store
+      .begin()
+      .flat()
+      .filter(({ does }) => does !== 'erase'),
+  ])
+  Object.assign(files, { failedErasures: ['0000000001.segment'] })
+  store.store.written()
+  await settle()
+  t.true(textOf(files).includes(`<${epoch} 5>`))
+  store.nowMs += 600_000
+  await settle()
+  t.false(textOf(files).includes(`<${epoch} 5>`))
+})
+
+test('new messages do not keep waiting for space once the last segment is gone', (t) => {
+  const files = Object.assign(new MemoryFiles(false, 4_000_000), { freeBytes: 8_000_000 })
+  const store = new StoreUnderTest(files)
+  const write = (): void => {
+    files.write(store.begin())
+    store.store.written()
+  }
+  store.add(range(1, 25).map((index) => messageAt(index, 'a', 1_000_000)))
+  write()
+  store.remove(() => true)
+  while (store.store.nextMs !== undefined) write()
+  t.false(store.store.needsSpace)
+})
+
 test('every byte of a history segment is overwritten before the file is removed', async (t) => {
   const { files, store } = await filled(1_000, () => 'a')
   store.remove(() => true)

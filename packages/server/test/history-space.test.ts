@@ -83,6 +83,19 @@ test('on a disk that stays nearly full, jobs are evicted last, and the group and
   t.deepEqual(s.losses, { 'history disk-low': 300, 'pending disk-low': 200 - left.length })
 })
 
+test('an eviction of thousands of topics spares the jobs of a group that has read part of each', (t) => {
+  const s = new HistoryCore({ historyBytes: 24 * mebibyte })
+  s.setPolicy('#', month)
+  const topicOf = (k: number): string => `jobs/${k % 2_500}`
+  s.publish(topicOf, 2_500, 'x'.repeat(4_000))
+  const join = s.idleGroup('jobs/#')
+  const jobs = s.publish(topicOf, 2_500, '')
+  s.publish('chat', 3_000)
+  s.lone.pass(2_000)
+  t.deepEqual(Object.keys(s.losses), ['history history-full'])
+  t.deepEqual(join(), jobs.slice(0, 1_000))
+})
+
 test('a full history evicts messages that no subscriber waits for before a backlog of more than half its size', (t) => {
   const { s, jobs, join } = filled({ historyBytes: 350_000 })
   s.publish('chat', 300)

@@ -21,6 +21,7 @@ export class DiskFiles implements HistoryFiles {
   diskBytes: number | undefined
   /** Is told when bytes could not be overwritten or removed. That loses nothing, so the write goes on. */
   warn: (info: string) => void = () => undefined
+  readonly failedErasures: string[] = []
   /** Descriptors for reading, least recently used first. */
   readonly #open = new Map<string, number>()
   readonly #prefetcher = new Prefetcher((name) => this.pathOf(name))
@@ -103,7 +104,9 @@ export class DiskFiles implements HistoryFiles {
     const path = this.pathOf(change.name)
     const attempt = (verb: string, work: Promise<void>): Promise<void> =>
       work.catch((error: unknown) => {
-        if (codeOf(error) !== 'ENOENT') this.warn(`cannot ${verb} ${path}: ${describeTrouble(error)}`)
+        if (codeOf(error) === 'ENOENT') return
+        this.failedErasures.push(change.name)
+        this.warn(`cannot ${verb} ${path}: ${describeTrouble(error)}`)
       })
     const erase = (ranges: readonly ByteRange[]): Promise<void> =>
       attempt('erase removed messages from', overwrite(path, ranges, this.sync))

@@ -1,4 +1,5 @@
 /** Decides which topics the history admits, and evicts the largest topics' oldest messages when space runs out. */
+import type { LogIndex } from '@jwp/protocol'
 import type { LossCause } from '../../common/loss-ledger.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import { heapFor } from '../../quotas/quotas.js'
@@ -52,6 +53,12 @@ interface Portion {
 const costOf = (portions: readonly Portion[]): number =>
   bytesIn(portions) + topicBytes * Math.max(0, portions.length - freeTopics)
 
+/** The index after which all of the topic's messages are undelivered. */
+function cursorOf(row: TopicRow, rules: Rules): LogIndex {
+  const { all, reliable } = rules.cursorsOf(row.topic)
+  return row.reliableUpTo < row.oldestTimestamp ? all : Math.min(all, reliable)
+}
+
 export class Eviction {
   readonly floor: DiskFloor
   /** By filter, the heap used by its topics (`bytes`) and by all topics (`total`) at the last count. */
@@ -100,7 +107,15 @@ export class Eviction {
   }
 
   watchDisk(rules: () => Rules, incomingBytes = (): number => 0): void {
-    this.floor.look(this.#used, () => bytesIn(this.#portions(rules()).plain), incomingBytes)
+    const plainBytes = (): number => {
+      const [current, { topics }] = [rules(), this.needs.storedHistory]
+      this.removals.beginStep()
+      return [...topics.all.values()].reduce(
+        (rest, row) => rest - this.#pendingBytes(row, current),
+        topics.bytes,
+      )
+    }
+    this.floor.look(this.#used, plainBytes, incomingBytes)
   }
 
   /** Discards the cached heap estimates of the filters. */
@@ -201,12 +216,14 @@ export class Eviction {
     const target = isFull
       ? this.limit * (hasSmallTopics ? lowWaterOfManyTopics : lowWater)
       : Math.max(ceiling * lowWater, ceiling - floor.reserveBytes / 2)
-    const { plain, pending } = this.#portions(this.#rules)
+    const { plain, pending } = yield* this.#portions()
     const pendingCost = costOf(pending)
     const plainCost = used - pendingCost
     const forPlain = Math.min(plainCost, Math.max(isFull ? target * plainShare : 0, target - pendingCost))
     const cause = isFull ? 'history-full' : 'disk-low'
-    const shrunk = yield* this.#shrink(plain, plainCost, forPlain, cause)
+    const isAboveReserve = (): boolean => !isFull && floor.allBytes === Infinity
+    const isAboveFloor = (): boolean => isAboveReserve() && floor.plainBytes === Infinity
+    const shrunk = yield* this.#shrink(plain, plainCost, forPlain, cause, isAboveFloor)
     if (sparesPending && floor.plainBytes < Infinity) floor.plainBytes = Math.max(ceiling, this.#used)
     // Undelivered messages go only if the history is still too large, and only by portions that are up to date.
     if (sparesPending || !this.isOverCapacity || pending.some(({ row }) => shrunk.has(row))) return
@@ -215,12 +232,13 @@ export class Eviction {
     const smallCost = costOf([...small])
     const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
     const large = pending.filter((portion) => !small.has(portion))
-    yield* this.#shrink(large, pendingCost - smallCost, forLarge, cause)
-    yield* this.#shrink([...small], smallCost, rest - forLarge, cause)
+    yield* this.#shrink(large, pendingCost - smallCost, forLarge, cause, isAboveReserve)
+    yield* this.#shrink([...small], smallCost, rest - forLarge, cause, isAboveReserve)
   }
 
   /**
    * Evicts from these portions to reduce their total size from `cost` to `room`.
+   * @param hasPassed whether the shortage has ended by itself
    * @returns the rows of the topics that lost messages
    */
   *#shrink(
@@ -228,8 +246,9 @@ export class Eviction {
     cost: number,
     room: number,
     cause: LossCause,
+    hasPassed: () => boolean,
   ): Generator<void, Set<TopicRow>> {
-    const { floor, removals } = this
+    const { removals } = this
     const { topics } = this.needs.storedHistory
     const budget = bytesIn(portions) * (room < cost ? room / cost : 1)
     let [bytesLeft, costLeft] = [bytesIn(portions) - budget, cost - room]
@@ -243,13 +262,16 @@ export class Eviction {
       let excess = evictsWhole ? bytes : Math.min(total - newer - share, bytesLeft, costLeft)
       do {
         if (removals.isSpent) yield
-        const hasPassed = cause === 'disk-low' && Math.min(floor.plainBytes, floor.allBytes) === Infinity
-        if (bytesLeft <= 0 || costLeft <= 0 || hasPassed) return shrunk
+        if (bytesLeft <= 0 || costLeft <= 0 || hasPassed()) return shrunk
+        if (topics.all.get(row.topic) !== row) break
         const [rules, before, usedBefore] = [this.#rules, row.bytes, this.#used]
         const isLeased = (series: Series): boolean =>
           rules.leasedIn(row.topic, removals.spanOf(series)).length > 0
+        // Compaction may have changed the sizes since they were measured, so also stop at the undelivered messages.
+        const cursor = newer > 0 ? cursorOf(row, rules) : Infinity
         const isExcess = (next: Series): boolean =>
-          before - row.bytes + next.bytes - next.bytes / next.count < excess
+          before - row.bytes + next.bytes - next.bytes / next.count < excess &&
+          removals.spanOf(next).index <= cursor
         removals.evict(row, rules, isExcess, { spares: newer > 0 ? isLeased : undefined, cause })
         if (row.bytes === before) break
         shrunk.add(row)
@@ -261,11 +283,13 @@ export class Eviction {
     return shrunk
   }
 
-  #portions(rules: Rules): { plain: Portion[]; pending: Portion[] } {
+  /** Measures in steps. Cursors only advance, so a message that counts as delivered stays so. */
+  *#portions(): Generator<void, { plain: Portion[]; pending: Portion[] }> {
     const [plain, pending]: [Portion[], Portion[]] = [[], []]
     for (const row of this.needs.storedHistory.topics.all.values()) {
+      if (this.removals.isSpent) yield
       const { topic } = row
-      const bytes = row.count === 0 ? 0 : this.#pendingBytes(row, rules)
+      const bytes = this.#pendingBytes(row, this.#rules)
       if (bytes > 0) pending.push({ row, topic, bytes, newer: 0, total: row.bytes })
       if (row.bytes > bytes)
         plain.push({ row, topic, bytes: row.bytes - bytes, newer: bytes, total: row.bytes })
@@ -274,15 +298,17 @@ export class Eviction {
   }
 
   #pendingBytes(row: TopicRow, rules: Rules): number {
+    if (row.count === 0) return 0
     if (row.topic === '') return rules.hasAbsentUsers ? Math.min(row.bytes, rules.shareBytes) : 0
-    const { all, reliable, leased } = rules.cursorsOf(row.topic)
-    const cursor = row.reliableUpTo < row.oldestTimestamp ? all : Math.min(all, reliable)
-    const oldest = Math.min(cursor, leased)
+    const cursor = cursorOf(row, rules)
+    const oldest = Math.min(cursor, rules.cursorsOf(row.topic).leased)
     if (oldest === Infinity) return 0
-    if (cursor < row.oldestIndex) return row.bytes
+    // Once the step's budget is spent, the topic counts as undelivered rather than being walked.
+    if (cursor < row.oldestIndex || this.removals.isSpent) return row.bytes
     let [bytes, walked] = [0, 0]
     for (const series of this.needs.storedHistory.seriesOf(row.topic, 0, Infinity, true)) {
       const span = this.removals.spanOf(series)
+      this.removals.spend()
       if (span.index > 0 && span.index <= oldest) break
       if (++walked > maxWalked) return row.bytes
       const leased = new Set(rules.leasedIn(row.topic, span))

@@ -63,6 +63,11 @@ export class Removals {
     this.#budget = maxSeries
   }
 
+  /** Counts a series against the step's budget. */
+  spend(): void {
+    this.#budget--
+  }
+
   /** The messages' position in this log. The indexes are 0 if they are from the other side of a partition. */
   spanOf({ extent, first, last, lastTimestamp: timestamp }: Series): Span {
     const isOurs = this.needs.log.epochAt(first) === extent.epoch

@@ -77,12 +77,16 @@ export class Cleaner {
     const isWasteful = dead > Math.min(files.freeBytes, Math.max(live, 2 * segmentBytes)) || excess > slack
     const hasCompacted =
       !mustDrop && (isPressed || isWasteful || this.#compacting !== undefined) && this.#compact()
-    this.#drop()
-    this.needsSpace = isPressed && (mustDrop || hasCompacted)
-    this.hasMore = this.#erase(nowMs) || mustDrop || hasCompacted
+    // Compaction may have emptied a segment.
+    const mayFreeMore = mustDrop || (hasCompacted && (this.#drop() || this.deadBytes > 0))
+    this.needsSpace = isPressed && mayFreeMore
+    this.hasMore = this.#erase(nowMs) || mayFreeMore
   }
 
   written(): void {
+    const failed = this.segments.files.failedErasures?.splice(0) ?? []
+    for (const segment of failed.length === 0 ? [] : this.segments.byId.values())
+      if (failed.includes(segment.name)) segment.unerased = segment.dead.copy()
     for (const segment of this.#erased.splice(0)) {
       if (segment.unerased.next(0, segment.count, true) < segment.count || !this.#has(segment)) continue
       segment.isDirty = false

@@ -33,6 +33,8 @@ export interface HistoryFiles {
   readonly segmentBytes?: number | undefined
   /** The files end with the process, so they need no manifest and no scrubbing. */
   readonly isVolatile?: boolean
+  /** The files in which a write could not overwrite some bytes. The store takes the names, and tries again later. */
+  readonly failedErasures?: string[]
   readonly moment: Moment
   /** A lower bound of the time that has passed since this moment. */
   downtimeSince(moment: Moment): number
