@@ -74,7 +74,7 @@ export const historyMutants: readonly Mutant[] = [
   },
   {
     title: 'QoS 0 messages use the quota of a session',
-    file: 'server/dist/core/broker/history/eviction/rules.js',
+    file: 'server/dist/core/broker/history/values/reliability.js',
     from: 'qos === 0 ||',
     to: '',
     in: 'mqtt',
