@@ -64,6 +64,7 @@ test('every command that talks to a server takes -rh and -rp, and none reads an 
     'completion',
     'config',
     'demo',
+    'downgrade',
     'restore',
     'sim',
     'up',

@@ -134,8 +134,9 @@ export class SegmentStore {
     this.#nextMs = 0
   }
 
-  /** Checks all files now. */
+  /** Checks all files now, unless they are in memory. */
   scrubSoon(): void {
+    if (this.files.isVolatile === true) return
     this.#scrubber.restart()
     this.#nextMs = 0
   }
