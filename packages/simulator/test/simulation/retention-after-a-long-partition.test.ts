@@ -94,3 +94,67 @@ for (const [keeping, expiring] of [
       [true, true, true, true],
     )
   })
+
+for (const disk of [false, true])
+  test(`after a partition heals, a count limit counts each message once on servers ${disk ? 'with' : 'without'} a disk`, (t) => {
+    const team = {
+      name: 'team',
+      program: 'library',
+      servers: ['s2'],
+      startAtMs: 3_500,
+      ackLevel: 'logged',
+      publishEveryMs: 100,
+      topics: { subscribe: [], publishTo: ['team/red'], changes: [] },
+    } as const
+    const flood = {
+      ...team,
+      name: 'flood',
+      servers: ['s0'],
+      publishEveryMs: 50,
+      topics: { ...team.topics, publishTo: ['flood'] },
+    }
+    const world = new World(
+      {
+        ...longPartitionPlan,
+        servers: longPartitionPlan.servers.map((server) => ({ ...server, disk })),
+        clients: [team, flood],
+        faults: [
+          { kind: 'partition', atMs: 3_000, forMs: 14_000, side: ['s2', 's3', 'team'], direction: 'both' },
+        ],
+        limits: { retentionMs: 1_500, level: 'newest' },
+        readsHistory: true,
+      },
+      nodePlatform,
+      [],
+    )
+    const reader = world.historyReader!
+    const keep = (messages: number): void =>
+      world.server('s0')!.receive({
+        type: 'change-retention',
+        request: 0,
+        change: { does: 'set', filter: 'team/red', limits: { messages }, by: '' },
+      })
+    const readEverywhere = (): number[][] => {
+      const before = reader.walks.length
+      reader.readEverywhere()
+      world.advance(1_000)
+      return reader.walks
+        .slice(before)
+        .filter(({ at, filter }) => at !== undefined && filter === 'team/red')
+        .map(({ pages }) =>
+          pages.flatMap(({ messages }) => messages.map(({ n }) => n!)).sort((a, b) => a - b),
+        )
+    }
+    reader.stop()
+    world.advance(2_500)
+    keep(50)
+    world.advance(14_400)
+    const [publisher] = world.topicClients
+    publisher!.stopPublishing()
+    world.advance(15_000)
+    const newest = Array.from({ length: 50 }, (_, k) => publisher!.published - 49 + k)
+    t.deepEqual(readEverywhere(), [newest, newest, newest, newest])
+    keep(1_000)
+    world.advance(2_000)
+    t.deepEqual(readEverywhere(), [newest, newest, newest, newest], 'also once the limit is raised')
+  })

@@ -26,7 +26,7 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'a retention count limit miscounts stored messages that another server has reported as removed',
     file: 'server/dist/core/broker/history/scanning/history.js',
-    from: 'of storedHistory.seriesOf(topic))',
+    from: 'of this.duplicates.uniqueSeriesOf(topic))',
     to: 'of storedHistory.seriesOf(topic, row?.removedTimestamp))',
     in: 'history',
   },

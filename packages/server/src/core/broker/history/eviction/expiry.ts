@@ -2,7 +2,7 @@
 import type { LogIndex } from '@jwp/protocol'
 import type { StorageParts } from '../storage/parts.js'
 import type { History } from '../scanning/history.js'
-import { longestPrefix, partOf, partWhere, type Series } from '../segments/series.js'
+import { countUpTo, longestPrefix, partOf, partWhere, type Series } from '../segments/series.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 import type { Removals } from './removals.js'
 import type { Kept, Rules, Span } from './rules.js'
@@ -22,7 +22,7 @@ const maxShortened = 250
 type Judge = (span: Span, count: number, bytes: number) => Kept
 
 export interface ExpiryNeeds extends StorageParts {
-  readonly history: Pick<History, 'cutoffFloors' | 'policyEnds'>
+  readonly history: Pick<History, 'cutoffFloors' | 'duplicates' | 'policyEnds'>
 }
 
 export class Expiry {
@@ -71,9 +71,13 @@ export class Expiry {
     const { removals } = this
     const { topic, thinned } = row
     const inLog = this.needs.logTopics.totalsAfter(topic, storedUpTo)
+    const isCounted = (this.needs.policies.of(topic || undefined)?.messages ?? Infinity) < Infinity
+    const duplicates = isCounted ? this.needs.history.duplicates.of(topic) : []
+    const duplicatesAfter = ({ timestamp }: Span): number =>
+      duplicates.reduce((sum, series) => sum + series.count - countUpTo(series, 'timestamp', timestamp), 0)
     const judge: Judge = (span, count, bytes) =>
       rules.keeps(topic, span, {
-        count: inLog.count + row.count - count,
+        count: inLog.count + row.count - count - duplicatesAfter(span),
         bytes: inLog.bytes + row.bytes - bytes,
       })
     const oldest = { first: row.oldestIndex, index: row.oldestIndex, timestamp: row.oldestTimestamp }

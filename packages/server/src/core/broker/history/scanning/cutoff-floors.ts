@@ -14,13 +14,14 @@ import {
 import type { Cutoff, CutoffFields } from '../../retention/cutoffs.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import type { StorageParts } from '../storage/parts.js'
+import type { Duplicates } from './duplicates.js'
 import type { PolicyEnds } from './policy-ends.js'
 
 const maxCached = 16_384
 
 export class CutoffFloors {
   /**
-   * Caches the results of `#beyondCount`. They change only when history is copied or a new epoch begins, since nothing
+   * Caches the results of `#beyondCount`. They change only when history is copied or a partition heals, since nothing
    * else adds messages before a cutoff.
    */
   readonly #counted = new Map<string, Timestamp>()
@@ -29,6 +30,7 @@ export class CutoffFloors {
   constructor(
     private readonly needs: StorageParts,
     private readonly policyEnds: Pick<PolicyEnds, 'of'>,
+    private readonly duplicates: Pick<Duplicates, 'uniqueSeriesOf'>,
   ) {}
 
   /**
@@ -120,7 +122,7 @@ export class CutoffFloors {
   #beyondCount(topic: string, kept: number, upTo: Timestamp): Timestamp {
     const { storedHistory, log, logTopics } = this.needs
     if (logTopics.totalsOf(topic).count + (storedHistory.topics.all.get(topic)?.count ?? 0) <= kept) return 0
-    const revision = `${storedHistory.imports} ${log.lastEpoch}`
+    const revision = `${storedHistory.imports} ${log.lastEpoch} ${storedHistory.skips.rows.length}`
     if (this.#countedFor !== revision || this.#counted.size >= maxCached) this.#counted.clear()
     this.#countedFor = revision
     const key = `${kept} ${upTo} ${topic}`
@@ -129,7 +131,7 @@ export class CutoffFloors {
   }
 
   #countBack(topic: string, kept: number, upTo: Timestamp): Timestamp {
-    const { storedHistory, logTopics } = this.needs
+    const { logTopics } = this.needs
     let [left, end] = [kept, upTo]
     // `end` moves back past each batch of messages, so those that are both in the log and in the history count once.
     const isAmong = (runs: Iterable<readonly [first: Timestamp, count: number]>): boolean => {
@@ -143,7 +145,7 @@ export class CutoffFloors {
       return false
     }
     if (isAmong(logTopics.runsOf(topic))) return end - left
-    for (const { stretches } of storedHistory.seriesOf(topic, 0, end + 1, true))
+    for (const { stretches } of this.duplicates.uniqueSeriesOf(topic, end + 1, true))
       if (isAmong(stretches.map(({ timestamp, count }) => [timestamp, count] as const).reverse()))
         return end - left
     return 0

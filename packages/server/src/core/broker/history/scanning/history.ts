@@ -1,16 +1,17 @@
 /** Scans the history and the log as one sequence, for `Reader`. */
-import { isDeadLetterTopic, ticksPerMs, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
+import { isDeadLetterTopic, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../../acl/access-rules.js'
 import { areMostOf, fewTopicsOf, indexFrom, scanEpoch, seriesOfEpoch } from './epoch-scan.js'
 import { ScanInterrupted, type StoredHistory } from '../storage/stored-history.js'
-import { partOf } from '../segments/series.js'
+import { partOf, totalsOf } from '../segments/series.js'
 import type { Interval } from '../values/intervals.js'
 import { PolicyEnds } from './policy-ends.js'
 import { rangesOf, within, without, type Range } from '../values/ranges.js'
-import { merge, Selection, timestampOf, unbounded, type Found, type Query } from '../values/scan.js'
+import { merge, Selection, unbounded, type Found, type Query } from '../values/scan.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 import type { StorageParts } from '../storage/parts.js'
 import { CutoffFloors } from './cutoff-floors.js'
+import { Duplicates } from './duplicates.js'
 import type { AgeMark } from '../values/message-ages.js'
 
 /**
@@ -42,10 +43,13 @@ type MayRead = (topic: string | undefined) => boolean
 export class History {
   readonly policyEnds: PolicyEnds
   readonly cutoffFloors: CutoffFloors
+  readonly duplicates: Duplicates
 
   constructor(private readonly needs: StorageParts) {
+    this.duplicates = new Duplicates(needs)
     this.policyEnds = new PolicyEnds({
       ...needs,
+      duplicates: this.duplicates,
       scan: (query) => this.inTimeOrder(query),
       hiddenUpTo: (topic) =>
         Math.max(
@@ -54,7 +58,7 @@ export class History {
           this.cutoffFloors.of(topic),
         ),
     })
-    this.cutoffFloors = new CutoffFloors(needs, this.policyEnds)
+    this.cutoffFloors = new CutoffFloors(needs, this.policyEnds, this.duplicates)
   }
 
   /**
@@ -210,11 +214,11 @@ export class History {
       ...within(storedHistory.coverage, dropped),
       ...without(dropped, storedHistory.coverage),
     ].filter(isInTime)
-    const theirs = without(storedHistory.coverage, rangesOf(log.lineage, 0, Infinity)).filter(isInTime)
+    const theirs = this.duplicates.foreignRanges.filter(isInTime)
     const scans = [
       logTopics.scan(query),
       ...ours.map(scanOf),
-      ...theirs.map((range) => this.#unique(scanOf(range), range, isBackward)),
+      ...theirs.map((range) => this.duplicates.filter(scanOf(range), range, isBackward)),
     ]
     try {
       storedHistory.assertUnchanged(layout)
@@ -289,25 +293,6 @@ export class History {
     return hole
   }
 
-  /**
-   * Removes duplicates from a scan of history that came from the other side of a partition. It keeps the messages that
-   * were not appended to this log when the partition healed, which `skip` entries list. Expired publishers get no
-   * `skip` entry, so messages older than the session lifetime are always kept.
-   */
-  *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
-    const { storedHistory, log, options } = this.needs
-    const ours = rangesOf(log.lineage, 0, Infinity)
-    const readable = [...storedHistory.coverage, ...ours]
-    const expiredUpTo = toTimestamp - options.limits.sessionLifetimeMs * ticksPerMs
-    for (const item of scan) {
-      if (item.run === undefined || timestampOf(item) <= expiredUpTo) yield item
-      else {
-        const parts = storedHistory.skips.uniqueIn(item, ours, readable)
-        yield* isBackward ? parts.reverse() : parts
-      }
-    }
-  }
-
   /** The newest timestamp that the topic's age limit or message count limit excludes. */
   beyondAgeOrCount(topic: string): Timestamp {
     const { storedHistory, log, logTopics, options, policies } = this.needs
@@ -325,13 +310,14 @@ export class History {
     const row = storedHistory.topics.all.get(topic)
     let excess =
       logTopics.totalsAfter(topic, storedHistory.endIn(log)).count + (row?.count ?? 0) - policy.messages
+    if (excess >= 0) excess -= totalsOf(this.duplicates.of(topic)).count
     if (excess < 0) return expired
     // The topic has as many messages as its policy allows, so older, removed messages count as expired rather than
     // lost. `removedTimestamp` may be too high if it was copied from another server, so keep it below the first stored
     // message.
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
-    for (const series of storedHistory.seriesOf(topic)) {
+    for (const series of this.duplicates.uniqueSeriesOf(topic)) {
       if (excess === 0) return removedBefore(series.firstTimestamp)
       if (excess <= series.count) return Math.max(expired, partOf(series, 0, excess).lastTimestamp)
       excess -= series.count

@@ -10,9 +10,11 @@ import { maxRecordBytes } from '../segments/record.js'
 import { startOf, stretchOf, type Stretch } from '../segments/series.js'
 import { bytesIn } from '../values/fair-shares.js'
 import { merge, Selection, unbounded, type Found, type Query } from '../values/scan.js'
+import type { Duplicates } from './duplicates.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
 export interface PolicyEndsNeeds extends StorageParts {
+  readonly duplicates: Pick<Duplicates, 'of' | 'uniqueSeriesOf'>
   readonly scan: (query: Query) => Iterable<Found>
   /** The timestamp up to which purges and the policy's other limits hide a topic's messages. */
   readonly hiddenUpTo: (topic: string) => Timestamp
@@ -111,7 +113,7 @@ export class PolicyEnds {
   }
 
   #bySizes(policy: RetentionPolicy): Timestamp {
-    const { storedHistory, log, logTopics, policies } = this.needs
+    const { storedHistory, log, logTopics, policies, duplicates } = this.needs
     if (storedHistory.topics.bytes + log.bytes <= policy.bytes) return 0
     const selection = this.#topicsOf(policy, (topic) => policies.purgedUpTo(topic || undefined))
     const { upTo, left, runs } = logTopics.newestWithin(policy.bytes, selection, storedHistory.endIn(log))
@@ -120,7 +122,9 @@ export class PolicyEnds {
     const rows = [...storedHistory.topics.matching(selection)].filter(
       ({ topic, count }) => count > 0 && selection.floorOf(topic) < Infinity,
     )
-    const excess = { bytes: bytesIn(rows) - left }
+    const excess = {
+      bytes: bytesIn(rows) - bytesIn(rows.flatMap(({ topic }) => duplicates.of(topic))) - left,
+    }
     if (excess.bytes <= 0) return 0
     let end = 0
     for (const found of merge(
@@ -144,7 +148,7 @@ export class PolicyEnds {
     fineBytes: number,
   ): Generator<Found> {
     yield { index: 0, timestamp: oldestTimestamp }
-    for (const series of this.needs.storedHistory.seriesOf(topic)) {
+    for (const series of this.needs.duplicates.uniqueSeriesOf(topic)) {
       const whole = { timestamp: series.lastTimestamp, count: 1, bytes: series.bytes }
       const parts = excess.bytes > fineBytes + series.bytes ? [whole] : series.stretches
       for (const part of parts) {

@@ -57,13 +57,20 @@ export function addLive(stretches: Stretch[], record: Posting, dead: Bits, bound
     stretches.push(stretchOf(record, at - ordinal, (at = dead.next(at, end, true)) - ordinal))
 }
 
+type Totals = Pick<Stretch, 'bytes' | 'count'>
+
+export function totalsOf(parts: readonly Totals[]): Totals {
+  let [count, bytes] = [0, 0]
+  for (const part of parts) {
+    count += part.count
+    bytes += part.bytes
+  }
+  return { count, bytes }
+}
+
 /** @param stretches at least one */
 export function seriesOf(topic: string, extent: Extent, stretches: readonly Stretch[]): Series {
-  let [count, bytes] = [0, 0]
-  for (const stretch of stretches) {
-    count += stretch.count
-    bytes += stretch.bytes
-  }
+  const { count, bytes } = totalsOf(stretches)
   const [oldest, newest] = [stretches[0]!, stretches[stretches.length - 1]!]
   return {
     topic,
