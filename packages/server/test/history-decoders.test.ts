@@ -1,12 +1,14 @@
 /** The decoders of the history's files return what was encoded, and nothing else. `FUZZ_RUNS` sets the effort. */
 import test from 'ava'
 import fc from 'fast-check'
-import { MalformedBytes, viewOf } from '@jwp/protocol'
+import { asPublisherId, LogRun, MalformedBytes, viewOf } from '@jwp/protocol'
 import { ByteReader, ByteWriter, checksumOf, seedOf } from '#dist/core/broker/history/segments/bytes.js'
+import { maxShrinkage, unpack } from '#dist/core/broker/history/segments/envelope.js'
 import { encodeIndex, IndexFile } from '#dist/core/broker/history/segments/index-file.js'
 import { decodeCommit, encodeCommit } from '#dist/core/broker/history/segments/manifest.js'
 import { OpenIndex } from '#dist/core/broker/history/segments/open-index.js'
 import { Window, writeRecord } from '#dist/core/broker/history/segments/record.js'
+import { stretchOf } from '#dist/core/broker/history/segments/series.js'
 import { epoch, joined, messageAt, range } from './support/stored-messages.js'
 
 const options = {
@@ -70,6 +72,53 @@ test('a changed history record yields no message that differs from the original'
   fc.assert(property, options)
   t.is(new Window(7, 0, writer.written).records(0, 3).length, 1)
   t.deepEqual(new Window(8, 0, writer.written).records(0, 3), [], 'the bytes of another segment')
+})
+
+const fromMqtt = (payload: string): string =>
+  `{"command":"ACTIVITY_BROADCAST","meta":{"qos":1,"session":"0d3f4edb","origin":[1,2,3]},"activity":{${payload},"authenticated_user":"anonymous"}}\n`
+
+/** Stores a body as a record of its own, with the shortest possible header. */
+function stored(body: Uint8Array) {
+  const entry = { kind: 'activity', publisher: asPublisherId('p'), n: 1, timestamp: 1, epoch, body } as const
+  const writer = new ByteWriter()
+  const posting = writeRecord(writer, { run: LogRun.of(entry), index: 1 }, 0, 1, 7, 0, 0)
+  const window = new Window(7, 0, writer.written)
+  const record = window.recordAt(0)!
+  return {
+    isIntact: window.isIntact(record, 0),
+    body: Buffer.from(window.sliceOf(record, epoch, 0, 1).run.bodyAt(0)),
+    bytes: stretchOf(posting).bytes,
+  }
+}
+
+test('a lone message is stored without the fixed text of its envelope', (t) => {
+  const body = Buffer.from(fromMqtt(`"text":"${'x'.repeat(200)}"`))
+  t.is(stored(Buffer.alloc(body.length, 'x')).bytes - stored(body).bytes, 108)
+})
+
+test('any lone message is read back unchanged, and counts no less than its body towards a policy', (t) => {
+  const pieces = fc.oneof(
+    fc.constantFrom(...fromMqtt('').split(/(?=[,{])/)),
+    fc.string({ maxLength: 300, size: 'max' }),
+  )
+  const texts = fc.oneof(
+    fc.string().map(fromMqtt),
+    fc.array(pieces).map((all) => all.join('')),
+  )
+  const property = fc.property(texts, fc.option(edits), (some, changes) => {
+    const body = Buffer.from(changes === null || some === '' ? some : edited(Buffer.from(some), changes))
+    const result = stored(body)
+    t.like(result, { isIntact: true, body })
+    t.true(result.bytes + maxShrinkage >= body.length)
+  })
+  fc.assert(property, options)
+})
+
+test('any bytes can be unpacked, without reading beyond them', (t) => {
+  const property = fc.property(fc.uint8Array({ maxLength: 300, size: 'max' }), (bytes) => {
+    t.deepEqual(unpack(Uint8Array.of(1, ...bytes, 1, 1), 1, 1 + bytes.length), unpack(bytes, 0, bytes.length))
+  })
+  fc.assert(property, options)
 })
 
 test('a history index file gives the same postings as the index in memory, or is rejected', (t) => {

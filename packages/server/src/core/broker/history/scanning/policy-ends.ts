@@ -6,9 +6,9 @@
 import { broadcastFilter, type Timestamp } from '@jwp/protocol'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import type { StorageParts } from '../storage/parts.js'
-import { maxRecordBytes } from '../segments/record.js'
-import { startOf, stretchOf, type Stretch } from '../segments/series.js'
-import { bytesIn } from '../values/fair-shares.js'
+import { maxRecordBytes, maxRecordCount } from '../segments/record.js'
+import { maxShrinkage } from '../segments/envelope.js'
+import { startOf, stretchOf, totalsOf, type Stretch } from '../segments/series.js'
 import { merge, Selection, unbounded, type Found, type Query } from '../values/scan.js'
 import type { Duplicates } from './duplicates.js'
 import type { TopicRow } from '../storage/topic-rows.js'
@@ -33,6 +33,10 @@ const runsPerStep = 16
  * enforced by the sizes in the indexes, which include each message's overhead.
  */
 const maxExactBytes = 2_097_152
+
+/** A message must not count less in the history than in the log, or the boundary would move back as the log drains. */
+const sizeOf = ({ count, bytes }: Pick<Stretch, 'bytes' | 'count'>): number => bytes + count * maxShrinkage
+const maxSeriesSize = sizeOf({ count: maxRecordCount, bytes: maxRecordBytes })
 
 interface End {
   /**
@@ -114,7 +118,7 @@ export class PolicyEnds {
 
   #bySizes(policy: RetentionPolicy): Timestamp {
     const { storedHistory, log, logTopics, policies, duplicates } = this.needs
-    if (storedHistory.topics.bytes + log.bytes <= policy.bytes) return 0
+    if (sizeOf(storedHistory.topics) + log.bytes <= policy.bytes) return 0
     const selection = this.#topicsOf(policy, (topic) => policies.purgedUpTo(topic || undefined))
     const { upTo, left, runs } = logTopics.newestWithin(policy.bytes, selection, storedHistory.endIn(log))
     this.#steps += runs / runsPerStep
@@ -122,13 +126,12 @@ export class PolicyEnds {
     const rows = [...storedHistory.topics.matching(selection)].filter(
       ({ topic, count }) => count > 0 && selection.floorOf(topic) < Infinity,
     )
-    const excess = {
-      bytes: bytesIn(rows) - bytesIn(rows.flatMap(({ topic }) => duplicates.of(topic))) - left,
-    }
+    const repeated = totalsOf(rows.flatMap(({ topic }) => duplicates.of(topic)))
+    const excess = { bytes: sizeOf(totalsOf(rows)) - sizeOf(repeated) - left }
     if (excess.bytes <= 0) return 0
     let end = 0
     for (const found of merge(
-      rows.map((row) => this.#subtract(row, excess, rows.length * maxRecordBytes)),
+      rows.map((row) => this.#subtract(row, excess, rows.length * maxSeriesSize)),
       false,
     )) {
       if (excess.bytes <= 0) break
@@ -149,14 +152,14 @@ export class PolicyEnds {
   ): Generator<Found> {
     yield { index: 0, timestamp: oldestTimestamp }
     for (const series of this.needs.duplicates.uniqueSeriesOf(topic)) {
-      const whole = { timestamp: series.lastTimestamp, count: 1, bytes: series.bytes }
-      const parts = excess.bytes > fineBytes + series.bytes ? [whole] : series.stretches
+      const whole = { ...series, timestamp: series.lastTimestamp + 1 - series.count }
+      const parts = excess.bytes > fineBytes + sizeOf(series) ? [whole] : series.stretches
       for (const part of parts) {
-        const singles = 'record' in part && part.bytes >= excess.bytes ? singlesOf(part) : [part]
-        for (const { timestamp, count, bytes } of singles) {
+        const singles = 'record' in part && sizeOf(part) >= excess.bytes ? singlesOf(part) : [part]
+        for (const each of singles) {
           this.#steps++
-          yield { index: 0, timestamp: timestamp + count - 1 }
-          excess.bytes -= bytes
+          yield { index: 0, timestamp: each.timestamp + each.count - 1 }
+          excess.bytes -= sizeOf(each)
         }
       }
     }

@@ -2,9 +2,10 @@
  * A record holds consecutive messages of one publisher and topic. It can be read without its neighbours, and each of
  * its messages can be damaged or erased alone.
  *
- * The header: its checksum (i32) and length (u16); flags (u8: the retain mark, plus four times the reliability); the
- * first message's ordinal (u32) and timestamp (f64); as variable-length numbers, its log index and sequence number and
- * the message count; the publisher and topic; each body's length. Then come each body's checksum (i32), and the bodies.
+ * The header: its checksum (i32) and length (u16); flags (u8: the retain mark, plus four times the reliability, plus
+ * `isPacked`); the first message's ordinal (u32) and timestamp (f64); as variable-length numbers, its log index and
+ * sequence number and the message count; the publisher and topic; each body's length. Then come each body's checksum
+ * (i32), and the bodies.
  */
 import {
   LogRun,
@@ -16,7 +17,8 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import type { Reliability, Slice } from '../values/chunks.js'
-import { ByteReader, checksumBytes, checksumOf, seedOf, type ByteWriter } from './bytes.js'
+import { ByteReader, checksumBytes, checksumOf, seedOf, ByteWriter } from './bytes.js'
+import { maxPackedBytes, pack, unpack } from './envelope.js'
 import type { ByteRange } from './files.js'
 
 /** Where a record is, and which messages it has. A message's ordinal is its position among those of its segment. */
@@ -52,8 +54,11 @@ const [lengthAt, flagsAt, ordinalAt, timestampAt, fixedBytes] = [4, 6, 7, 11, 19
 const maxHeaderBytes = 8_192
 const retainMarks = [undefined, 'keep', 'clear'] as const
 const reliabilities = [undefined, 'reliable', 'unreliable'] as const
+/** The flag of a record whose only body is stored without its envelope. Several bodies are read without a copy. */
+const isPacked = 16
+const scratch = new ByteWriter()
 
-export const reliabilityOf = ({ flags }: StoredRecord): Reliability => reliabilities[flags >>> 2]
+export const reliabilityOf = ({ flags }: StoredRecord): Reliability => reliabilities[(flags >>> 2) & 3]
 
 /** Writes the slice's messages at [`from`, `to`) as the record at this offset and ordinal of a segment. */
 export function writeRecord(
@@ -66,29 +71,40 @@ export function writeRecord(
   ordinal: number,
 ): Posting {
   const [count, timestamp] = [to - from, run.firstTimestamp + from]
+  const whole = run.bytes.subarray(run.bodyStart(from), run.ends[to - 1])
+  const packed = count === 1 ? packedOf(whole) : undefined
+  const lengthOf = (k: number): number => packed?.length ?? run.ends[k]! - run.bodyStart(k)
   const start = writer.skip(fixedBytes)
   writer.number(index + from)
   writer.number(run.firstN + from)
   writer.number(count)
   writer.text(run.publisher)
   writer.text(run.topic ?? '')
-  for (let k = from; k < to; k++) writer.number(run.ends[k]! - run.bodyStart(k))
+  for (let k = from; k < to; k++) writer.number(lengthOf(k))
   writer.view.setUint16(start + lengthAt, writer.length - start, true)
   writer.view.setUint8(
     start + flagsAt,
-    retainMarks.indexOf(run.retain) + 4 * reliabilities.indexOf(reliability),
+    retainMarks.indexOf(run.retain) + 4 * reliabilities.indexOf(reliability) + (packed ? isPacked : 0),
   )
   writer.view.setUint32(start + ordinalAt, ordinal, true)
   writer.view.setFloat64(start + timestampAt, timestamp, true)
   writer.seal(start, seedOf(segment, offset))
   const checksumsAt = writer.skip(count * checksumBytes)
-  const shift = writer.length - run.bodyStart(from)
-  writer.raw(run.bytes.subarray(run.bodyStart(from), run.ends[to - 1]))
+  let at = writer.length
+  writer.raw(packed ?? whole)
   for (let k = from; k < to; k++) {
-    const checksum = checksumOf(writer.view, run.bodyStart(k) + shift, run.ends[k]! + shift, index + k)
+    const checksum = checksumOf(writer.view, at, (at += lengthOf(k)), index + k)
     writer.view.setInt32(checksumsAt + (k - from) * checksumBytes, checksum, true)
   }
   return { ordinal, count, offset, length: writer.length - start, index: index + from, timestamp }
+}
+
+/** Undefined if packing saves nothing. The result is valid until the next call. */
+function packedOf(body: Uint8Array): Uint8Array | undefined {
+  if (body.length > maxPackedBytes) return undefined
+  scratch.length = 0
+  pack(scratch, body)
+  return scratch.length < body.length ? scratch.written : undefined
 }
 
 /** Some bytes of a segment, from `offset` on. */
@@ -110,7 +126,12 @@ export class Window {
     if (at + fixedBytes > this.bytes.length) return undefined
     const headerBytes = view.getUint16(at + lengthAt, true)
     const flags = view.getUint8(at + flagsAt)
-    if (headerBytes <= fixedBytes || headerBytes > maxHeaderBytes || (flags & 3) > 2 || flags > 10)
+    if (
+      headerBytes <= fixedBytes ||
+      headerBytes > maxHeaderBytes ||
+      (flags & 3) > 2 ||
+      (flags & ~isPacked) > 10
+    )
       return undefined
     const end = at + headerBytes
     if (end > this.bytes.length) return undefined
@@ -149,13 +170,14 @@ export class Window {
   /** The record's messages at the positions [`from`, `to`), unchecked. */
   sliceOf(record: StoredRecord, epoch: Epoch, from: number, to: number): ClassifiedSlice {
     const { publisher, n, ends, count, timestamp, topic, flags } = record
+    const body = flags & isPacked ? unpack(this.bytes, record.start, ends[0]!) : undefined
     const run = new LogRun(
       publisher,
       'activity',
       n + from,
-      this.bytes,
-      from === 0 ? record.start : ends[from - 1]!,
-      to - from === count ? ends : ends.subarray(from, to),
+      body ?? this.bytes,
+      body ? 0 : from === 0 ? record.start : ends[from - 1]!,
+      body ? Uint32Array.of(body.length) : to - from === count ? ends : ends.subarray(from, to),
       epoch,
       timestamp + from,
       topic || undefined,
@@ -181,8 +203,8 @@ export class Window {
     const publisher = reader.text() as PublisherId
     const topic = reader.text()
     const timestamp = this.#view.getFloat64(at + timestampAt, true)
-    if (count === 0 || count > maxRecordCount || !Number.isSafeInteger(timestamp) || timestamp < 0)
-      return undefined
+    const maxCount = flags & isPacked ? 1 : maxRecordCount
+    if (count === 0 || count > maxCount || !Number.isSafeInteger(timestamp) || timestamp < 0) return undefined
     const start = headerEnd + count * checksumBytes
     const ends = new Uint32Array(count)
     let end = start

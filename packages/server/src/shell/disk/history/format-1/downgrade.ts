@@ -59,7 +59,7 @@ async function convert(options: HistoryOptions, onProgress: (bytes: number) => v
       if (bytes > 0 && target.freeBytes < minFreeBytes)
         throw new CannotStart(
           'data',
-          `the disk of ${options.path} has no room for the history in the old format, which can be three times as large: free up space, since nothing has changed`,
+          `the disk of ${options.path} has no room for the history in the old format, which can be four times as large: free up space, since nothing has changed`,
         )
     })
   } catch (error) {
