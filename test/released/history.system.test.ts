@@ -1,5 +1,5 @@
 /** Message history in clusters that include servers of earlier releases. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, Refused } from '@jwp/client'
 import test from 'ava'
@@ -169,4 +169,27 @@ test('history survives a rolling upgrade from release fde71e2d, a rollback and a
   const [code, printed] = await downgrade('a')
   t.is(code, 1)
   t.regex(printed, /at feature level 7/)
+})
+
+test('a history that release fde71e2d has set aside after a skipped downgrade can be put back', async (t) => {
+  const { jwp: program } = await buildOf('fde71e2d')
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
+  const folder = join(cluster.folder, 'a')
+  const flags = [...smallLog, '--data', folder]
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, flags)
+  await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '30d')
+  await chat.publish('a', numbers(0, 400))
+  await chat.untilInHistory('a', 200)
+  await cluster.kill('a')
+  await cluster.startServer('a', undefined, flags, { program })
+  await cluster.kill('a')
+
+  const aside = readdirSync(folder).find((name) => name.startsWith('aside-'))!
+  rmSync(join(folder, 'history'), { recursive: true })
+  renameSync(join(folder, aside, 'history'), join(folder, 'history'))
+  t.is(await cluster.start('downgrade', 0, ['downgrade', '--data', folder]).ended, 0)
+  await cluster.startServer('a', undefined, flags, { program })
+  t.deepEqual((await chat.read('a')).numbers.slice(0, 200), numbers(0, 200))
 })

@@ -184,7 +184,7 @@ async function written(path: string): Promise<void> {
 test('two servers cannot use one data folder at the same time', async (t) => {
   const path = newFolder(t)
   const store = await openAndBegin(path)
-  await refusal(t, path, /process \d+ uses .*: stop it, or give this server another --data/)
+  await refusal(t, path, /process \d+ uses .*: stop it, or use another --data/)
   await store.close()
   await (await openAndBegin(path)).close()
   t.pass()

@@ -1,18 +1,25 @@
-/** A history of format 1 is migrated whole: after a crash, with a damaged index, and only if there is room. */
-import {
+/** The history is converted from and to format 1 whole: after a crash, with a damaged index, and only if there is room. */
+import fs, {
+  chownSync,
   cpSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { MemoryFiles, type FileWrite } from '@jwp/server/core/internal'
+import { DiskStore } from '#dist/shell/disk/disk-store.js'
 import { DiskFiles } from '#dist/shell/disk/history/disk-files.js'
+import { downgradeFolder } from '#dist/shell/disk/history/format-1/downgrade.js'
 import { writeOldHistory } from '#dist/shell/disk/history/format-1/writer.js'
 import { newFolder, openStore, segmentFiles } from './support/history-fixtures.js'
 import {
@@ -45,8 +52,11 @@ async function assertWhole(t: ExecutionContext, path: string, count = 30) {
   t.deepEqual([indexesIn(store.read()), store.topics.count], [range(1, count + 1), count])
   t.like(store.state, { coverage: coverageUpTo(count), untracked: 2 })
   t.like(store.topics.all.get('gone'), { count: 0, removedIndex: 3 })
-  t.deepEqual(readdirSync(path), ['history'])
-  t.false(existsSync(join(path, 'history', 'data.mdb')))
+  t.false(readdirSync(path).some((name) => name.startsWith('aside-')))
+  t.deepEqual(
+    readdirSync(join(path, 'history')).filter((name) => !/^\d+\./.test(name)),
+    [],
+  )
   return history
 }
 
@@ -96,7 +106,7 @@ test.serial(
         () => false,
       )
       undo()
-      if (!isDone) oldSegments.push(segmentFiles(path, 'history-1').length)
+      if (!isDone) oldSegments.push(segmentFiles(path, 'history/format-1').length)
       await assertWhole(t, path, count)
       rmSync(path, { recursive: true })
     }
@@ -163,3 +173,97 @@ for (const [fault, harm] of [
     t.is(segmentFiles(join(path, aside)).length, 1)
     t.is(store.store.stored, undefined)
   })
+
+const downgrade = (path: string) => downgradeFolder(path, () => undefined)
+
+/** A whole data folder, whose history has format 1. */
+async function oldDataFolder(t: ExecutionContext): Promise<string> {
+  const path = newFolder(t)
+  await (await DiskStore.open({ path, sync: false })).abandon()
+  renameSync(join(await oldFolder(t), 'history'), join(path, 'history'))
+  return path
+}
+
+/** Yields copies of the folder as it is before each rename or removal of the work, and at its end. */
+async function crashesOf(t: ExecutionContext, path: string, work: (path: string) => Promise<unknown>) {
+  const originals = { renameSync, rmSync }
+  const copies: string[] = []
+  const copy = (): void => cpSync(path, copies[copies.push(newFolder(t)) - 1]!, { recursive: true })
+  for (const [name, original] of Object.entries(originals))
+    Object.assign(fs, {
+      [name]: (from: string, to: never) => {
+        if (from.startsWith(join(path, 'history'))) copy()
+        original(from, to)
+      },
+    })
+  syncBuiltinESMExports()
+  await work(path).finally(() => {
+    Object.assign(fs, originals)
+    syncBuiltinESMExports()
+  })
+  copy()
+  t.true(copies.length > 5)
+  return copies
+}
+
+for (const conversion of ['migration', 'downgrade']) {
+  const crashesIn = async (t: ExecutionContext): Promise<string[]> => {
+    const path = await oldDataFolder(t)
+    if (conversion === 'downgrade') await openStore(path)
+    return crashesOf(t, path, conversion === 'downgrade' ? downgrade : openStore)
+  }
+
+  test.serial(
+    `after a crash at any step of a ${conversion}, a start or a downgrade finds the whole history`,
+    async (t) => {
+      for (const path of await crashesIn(t)) {
+        const other = newFolder(t)
+        cpSync(path, other, { recursive: true })
+        await assertWhole(t, path)
+        await downgrade(other)
+        t.true(existsSync(join(other, 'history', 'data.mdb')))
+        await assertWhole(t, other)
+      }
+    },
+  )
+
+  test.serial(
+    `an older release that begins a new history after an interrupted ${conversion} does not cost the earlier one`,
+    async (t) => {
+      const isEmpty = (path: string): boolean =>
+        segmentFiles(path).length === 0 && !existsSync(join(path, 'history', 'data.mdb'))
+      const paths = (await crashesIn(t)).filter(isEmpty)
+      t.not(paths.length, 0)
+      for (const path of paths) {
+        cpSync(join(await oldFolder(t, 5), 'history'), join(path, 'history'), { recursive: true })
+        const { store, warnings } = await openStore(path)
+        t.is(store.topics.count, 5)
+        const other = newFolder(t)
+        renameSync(
+          /the earlier messages are in (.*?), which/.exec(warnings.join())![1]!,
+          join(other, 'history'),
+        )
+        await assertWhole(t, other)
+      }
+    },
+  )
+}
+
+test.serial('a history on another disk stays there through a migration and a downgrade', async (t) => {
+  const [path, elsewhere] = [await oldDataFolder(t), join(newFolder(t), 'history')]
+  renameSync(join(path, 'history'), elsewhere)
+  symlinkSync(elsewhere, join(path, 'history'))
+  await assertWhole(t, path)
+  t.like(await downgrade(path), { messages: 30 })
+  await assertWhole(t, path)
+  t.true(lstatSync(join(path, 'history')).isSymbolicLink())
+})
+
+test.serial("root is refused a downgrade of another user's folder", async (t) => {
+  const path = await oldDataFolder(t)
+  const { geteuid } = process
+  if (geteuid!() === 0) chownSync(join(path, 'data.mdb'), 65_534, 65_534)
+  Object.assign(process, { geteuid: () => 0 })
+  t.teardown(() => Object.assign(process, { geteuid }))
+  await t.throwsAsync(downgrade(path), { message: /belongs to another user: .* sudo -u '#\d+'/ })
+})

@@ -24,7 +24,7 @@ export function describeEvent(event: ServerEvent): string {
     case 'child-lost':
       return `lost child ${nameIn(event.child)} (${event.why})`
     case 'copying-history':
-      return `copying the history of ${event.entries} log entries from other servers`
+      return `copying the history of ${plural(event.entries, 'log entry', 'log entries')} from other servers`
     case 'history-copied':
       return `copied ${event.bytes} bytes of history${event.missing > 0 ? `; ranges still missing: ${event.missing}` : ''}`
     case 'merging':

@@ -44,10 +44,7 @@ export class DataFolder {
       if (error instanceof CannotStart) throw error
       if (error instanceof FileAddonUnavailable) throw new CannotStart('data', error.message)
       if (error instanceof LockedByProcess)
-        throw new CannotStart(
-          'data',
-          `${error.holder} uses ${path}: stop it, or give this server another --data`,
-        )
+        throw new CannotStart('data', `${error.holder} uses ${path}: stop it, or use another --data`)
       throw new CannotStart('data', `cannot use ${path}: ${describeTrouble(error)}`)
     }
     try {

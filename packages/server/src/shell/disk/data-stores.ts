@@ -1,4 +1,5 @@
 /** The two stores of a data folder, opened and closed together: the log with its tables, and the history. */
+import { existsSync } from 'node:fs'
 import type { ServerInput, ServerOptions } from '@jwp/server/core'
 import type { FileWrite } from '@jwp/server/core/internal'
 import { CannotStart } from '../server-process-options.js'
@@ -50,7 +51,7 @@ export class DataStores {
     this.#writing = files.write(write).then(
       () => this.#handle?.({ type: 'history-stored' }),
       (error: unknown) => {
-        const info = `cannot write the history in ${files.folder}: ${describeTrouble(error)}`
+        const info = `cannot write the history in ${files.folder}: ${existsSync(files.folder) ? describeTrouble(error) : 'the directory has been removed'}`
         this.#handle?.({ type: 'store-failed', info })
       },
     )

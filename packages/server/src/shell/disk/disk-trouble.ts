@@ -9,6 +9,7 @@ const byCode: Readonly<Record<string, string>> = {
   EFBIG: 'file size limit exceeded: raise it (ulimit -f)',
   EIO: 'I/O error: check the disk',
   ENOENT: 'cannot create a directory there',
+  EBUSY: 'it is in use, or is a mount point: move its files away by hand',
   ENOTDIR: 'a path component is not a directory',
   ELOOP: 'the path contains a symlink loop',
 }

@@ -11,16 +11,12 @@ import { stageFile } from './folder-stage.js'
 import { journalFiles } from './journal.js'
 
 export const historyFolder = 'history'
-/** A complete history of format 1, while it is being migrated. */
-export const oldHistoryFolder = 'history-1'
-/** What a downgrade writes before it is complete, and what it has replaced. The next start erases them. */
-export const spentHistoryFolders = ['history-draft', 'history-replaced'] as const
 
 /**
  * The files to move, into a folder such as `aside-2026-11-28T05-30-00Z`. The stage file goes last, since it shows that
  * the folder had data.
  */
-const files = [historyFolder, oldHistoryFolder, 'data.mdb', 'lock.mdb', ...journalFiles, stageFile]
+const files = [historyFolder, 'data.mdb', 'lock.mdb', ...journalFiles, stageFile]
 
 /**
  * @returns the subfolder that now holds the contents

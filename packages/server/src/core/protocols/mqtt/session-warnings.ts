@@ -6,7 +6,7 @@ const periodMs = 60_000
 const maxPerPeriod = 10
 
 export const overflowWarning = (session: string): string =>
-  `ended the MQTT session ${session}: messages that it waited for are past their retention or were evicted`
+  `ended the MQTT session ${session}: messages that it waited for are past their retention, or were evicted or damaged`
 
 export const stallWarning = (session: string): string =>
   `delivery to the MQTT session ${session} has stalled: its client does not acknowledge the messages in flight`

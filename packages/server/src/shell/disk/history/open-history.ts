@@ -4,9 +4,16 @@ import { join } from 'node:path'
 import { ClosedHistory, Manifest, UnusableManifest } from '@jwp/server/core/internal'
 import { lockForProcess } from '@jwp/transport'
 import { measureDisk } from '../disk-space.js'
-import { historyFolder, moveAside, oldHistoryFolder, spentHistoryFolders } from '../set-aside.js'
+import { historyFolder, moveAside } from '../set-aside.js'
 import type { DiskFiles } from './disk-files.js'
-import { eraseFolder, isFormat1, openFolder, type HistoryOptions } from './folders.js'
+import {
+  isConverting,
+  isFormat1,
+  oldHistoryFolder,
+  openFolder,
+  settleFolders,
+  type HistoryOptions,
+} from './folders.js'
 
 /** The free space that replaying both journal files may need. */
 const startBytes = 16_777_216
@@ -21,7 +28,7 @@ export interface OpenHistory {
 export async function openHistory(options: HistoryOptions): Promise<OpenHistory> {
   const { path } = options
   const warnings: string[] = []
-  for (const name of spentHistoryFolders) await eraseFolder(options, name)
+  await settleFolders(options, (info) => warnings.push(info))
   if (isFormat1(join(path, historyFolder)) || existsSync(join(path, oldHistoryFolder))) {
     const { migrateHistory } = await import('./format-1/migrate.js')
     await migrateHistory(options, (info) => warnings.push(info))
@@ -48,7 +55,7 @@ export async function openHistory(options: HistoryOptions): Promise<OpenHistory>
 export async function reclaimHistory(options: HistoryOptions): Promise<void> {
   const folder = join(options.path, historyFolder)
   const { freeBytes = Infinity } = (await measureDisk(folder)) ?? {}
-  if (freeBytes >= startBytes || existsSync(join(options.path, oldHistoryFolder))) return
+  if (freeBytes >= startBytes || isConverting(options)) return
   const unlock = lockForProcess(join(options.path, 'server'))
   try {
     if (isFormat1(folder))

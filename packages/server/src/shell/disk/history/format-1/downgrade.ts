@@ -1,13 +1,23 @@
 /** Converts a stopped server's history back to format 1, for releases up to feature level 6. */
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClosedHistory } from '@jwp/server/core/internal'
 import { CannotStart } from '../../../server-process-options.js'
 import { DiskStore } from '../../disk-store.js'
 import { describeTrouble } from '../../disk-trouble.js'
-import { historyFolder, oldHistoryFolder, spentHistoryFolders } from '../../set-aside.js'
-import { eraseFolder, isFormat1, openFolder, renameFolder, type HistoryOptions } from '../folders.js'
+import { historyFolder } from '../../set-aside.js'
+import {
+  downgradedFolder,
+  draftFolder,
+  eraseFolder,
+  isFormat1,
+  openFolder,
+  renameFolder,
+  settleFolders,
+  type HistoryOptions,
+} from '../folders.js'
 import { openHistory } from '../open-history.js'
+import { inMebibytes } from './migrate.js'
 import { writeOldHistory } from './writer.js'
 
 /** The newest format of a data folder that those releases read. */
@@ -26,8 +36,7 @@ export async function downgradeFolder(
   path: string,
   onProgress: (bytes: number) => void,
 ): Promise<Downgraded> {
-  if (!existsSync(join(path, 'data.mdb')))
-    throw new CannotStart('data', `${path} is not a server's data directory`)
+  checkOwner(path)
   const options = { path, sync: true }
   const log = await DiskStore.open(options)
   try {
@@ -36,9 +45,11 @@ export async function downgradeFolder(
         'data',
         `${path} is at feature level 7 or later, which older releases cannot read`,
       )
-    if (!isFormat1(join(path, historyFolder))) return await convert(options, onProgress)
-    for (const name of spentHistoryFolders) await eraseFolder(options, name)
-    return { messages: undefined, warnings: [] }
+    const warnings: string[] = []
+    const warn = (info: string): void => void warnings.push(info)
+    await settleFolders(options, warn)
+    const isOld = isFormat1(join(path, historyFolder))
+    return { messages: isOld ? undefined : await convert(options, onProgress, warn), warnings }
   } catch (error) {
     if (error instanceof CannotStart) throw error
     throw new CannotStart('data', `cannot convert the history in ${path}: ${describeTrouble(error)}`)
@@ -47,30 +58,48 @@ export async function downgradeFolder(
   }
 }
 
-/** After a crash at any point, `openHistory` finds either the complete new history, or the old one to migrate again. */
-async function convert(options: HistoryOptions, onProgress: (bytes: number) => void): Promise<Downgraded> {
-  const [draft, replaced] = spentHistoryFolders
+/** The server could not read files that another user has created. */
+function checkOwner(path: string): void {
+  const log = join(path, 'data.mdb')
+  if (!existsSync(log)) throw new CannotStart('data', `${path} is not a server's data directory`)
+  const { uid } = statSync(log)
+  if (process.geteuid?.() === 0 && uid !== 0)
+    throw new CannotStart(
+      'data',
+      `${path} belongs to another user: run the command as that user, for example with sudo -u '#${uid}'`,
+    )
+}
+
+/**
+ * After a crash at any point, `openHistory` finds either the complete new history, or the old one to migrate again.
+ * @returns the number of messages
+ */
+async function convert(
+  options: HistoryOptions,
+  onProgress: (bytes: number) => void,
+  warn: (info: string) => void,
+): Promise<number> {
   const { files, warnings } = await openHistory(options)
   const history = new ClosedHistory(files)
-  const target = await openFolder(options, draft)
+  const target = await openFolder(options, draftFolder)
+  const { freeBytes } = target
   try {
     await writeOldHistory(target, history.copy().parts, history.moment, (bytes) => {
       onProgress(bytes)
       if (bytes > 0 && target.freeBytes < minFreeBytes)
         throw new CannotStart(
           'data',
-          `the disk of ${options.path} has no room for the history in the old format, which can be four times as large: free up space, since nothing has changed`,
+          `the disk of ${options.path} has only ${inMebibytes(freeBytes)} free, but the history's ${inMebibytes(history.topics.bytes)} can be four times as large in the old format: free up space, since nothing has changed`,
         )
     })
   } catch (error) {
-    await eraseFolder(options, draft)
+    await eraseFolder(options, draftFolder)
     throw error
   } finally {
     files.close()
   }
-  await renameFolder(options, draft, oldHistoryFolder)
-  await renameFolder(options, historyFolder, replaced)
-  await renameFolder(options, oldHistoryFolder, historyFolder)
-  await eraseFolder(options, replaced)
-  return { messages: history.topics.count, warnings: [...warnings, ...history.store.segments.warnings] }
+  await renameFolder(options, draftFolder, downgradedFolder)
+  await settleFolders(options, warn)
+  for (const info of [...warnings, ...history.store.segments.warnings]) warn(info)
+  return history.topics.count
 }

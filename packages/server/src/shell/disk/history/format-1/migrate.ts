@@ -1,5 +1,5 @@
 /**
- * Migrates the history from format 1. The old folder is renamed, and its batches are imported into a new one. Each write
+ * Migrates the history from format 1. The old files move into a subfolder, and their batches are imported. Each write
  * records the progress, and the old chunks that it has imported are freed after it, so the migration needs little space
  * and resumes after a crash.
  */
@@ -15,19 +15,20 @@ import {
 } from '@jwp/server/core/internal'
 import { CannotStart } from '../../../server-process-options.js'
 import { isDamage } from '../../record.js'
-import { historyFolder, moveAside, oldHistoryFolder } from '../../set-aside.js'
+import { historyFolder, moveAside } from '../../set-aside.js'
 import {
   erasureOf,
   eraseFolder,
   isFormat1,
   isSegment,
+  makeWayForMigration,
+  oldHistoryFolder,
   openFolder,
-  renameFolder,
   segmentName,
   type HistoryOptions,
 } from '../folders.js'
 import type { DiskFiles } from '../disk-files.js'
-import { checkIndex } from './index-check.js'
+import { checkIndex, markerFiles } from './index-check.js'
 import { OldHistory } from './old-history.js'
 import type { StoredChunk } from './rows.js'
 
@@ -52,14 +53,12 @@ interface Survey {
 export async function migrateHistory(options: HistoryOptions, warn: (info: string) => void): Promise<void> {
   const { path } = options
   const isNew = isFormat1(join(path, historyFolder))
-  // An older release has run since a conversion was interrupted, so what that has left is out of date.
-  if (isNew) await eraseFolder(options, oldHistoryFolder)
   try {
     if (isNew || !(await isFinished(options))) await convert(options, isNew, warn)
     await eraseFolder(options, oldHistoryFolder)
   } catch (error) {
     if (!isDamage(error) && !(error instanceof UnusableManifest)) throw error
-    const aside = moveAside(path, [historyFolder, oldHistoryFolder], Date.now())
+    const aside = moveAside(path, [historyFolder], Date.now())
     warn(
       `the history index in ${join(path, historyFolder)} is unusable (${error.message}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
     )
@@ -94,7 +93,7 @@ async function convert(options: HistoryOptions, isNew: boolean, warn: (info: str
       )
     return found
   })
-  if (isNew) await renameFolder(options, historyFolder, oldHistoryFolder)
+  if (isNew) await makeWayForMigration(options, ['lock.mdb', ...markerFiles])
   const files = await openFolder(options, historyFolder)
   const old = await OldHistory.open(join(path, oldHistoryFolder), sync)
   await using(old, async () => {
@@ -217,4 +216,4 @@ const using = <Result>(old: OldHistory, work: (old: OldHistory) => Promise<Resul
     .then(work)
     .finally(() => old.close())
 
-const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
+export const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
