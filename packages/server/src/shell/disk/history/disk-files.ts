@@ -24,6 +24,7 @@ export class DiskFiles implements HistoryFiles {
   readonly failedErasures: string[] = []
   /** Descriptors for reading, least recently used first. */
   readonly #open = new Map<string, number>()
+  #lastRead: string | undefined
   readonly #prefetcher = new Prefetcher((name) => this.pathOf(name))
 
   /** @param sync whether writes wait for fsync */
@@ -142,7 +143,10 @@ export class DiskFiles implements HistoryFiles {
   }
 
   #descriptor(name: string): number {
-    const descriptor = this.#open.get(name) ?? this.#openForReading(name)
+    const known = this.#open.get(name)
+    if (known !== undefined && name === this.#lastRead) return known
+    this.#lastRead = name
+    const descriptor = known ?? this.#openForReading(name)
     this.#open.delete(name)
     this.#open.set(name, descriptor)
     if (this.#open.size > maxOpenFiles) this.#close(this.#open.keys().next().value!)

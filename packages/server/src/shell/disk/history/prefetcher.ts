@@ -9,29 +9,41 @@ const windowBytes = 2_097_152
 const denseBytes = 131_072
 const maxRemembered = 64
 
+interface Region {
+  readonly name: string
+  readonly window: number
+  bytesRead: number
+}
+
 export class Prefetcher {
-  /** The file regions that were recently read or prefetched, oldest first, with the bytes read from each. */
-  readonly #bytesRead = new Map<string, number>()
+  /** The file regions that were recently read or prefetched, oldest first. */
+  readonly #regions = new Map<string, Region>()
+  /** Saves a lookup per message in a replay of one topic. */
+  #last: Region | undefined
   #scratch: Buffer | undefined
 
   constructor(private readonly pathOf: (name: string) => string) {}
 
   noteRead(name: string, offset: number, length: number): void {
     const window = Math.floor(offset / windowBytes)
-    const before = this.#bytesRead.get(keyOf(name, window)) ?? 0
-    this.#remember(keyOf(name, window), before + length)
+    if (this.#last?.window !== window || this.#last.name !== name)
+      this.#last = this.#regions.get(keyOf(name, window)) ?? this.#remember(name, window)
+    const before = this.#last.bytesRead
+    this.#last.bytesRead += length
     if (before >= denseBytes || before + length < denseBytes) return
     for (const next of [window + 1, window - 1]) {
-      if (next < 0 || this.#bytesRead.has(keyOf(name, next))) continue
-      this.#remember(keyOf(name, next), 0)
+      if (next < 0 || this.#regions.has(keyOf(name, next))) continue
+      this.#remember(name, next)
       // The read that needs these bytes reports any failure.
       this.#load(name, next).catch(() => undefined)
     }
   }
 
-  #remember(key: string, bytes: number): void {
-    this.#bytesRead.set(key, bytes)
-    if (this.#bytesRead.size > maxRemembered) this.#bytesRead.delete(this.#bytesRead.keys().next().value!)
+  #remember(name: string, window: number): Region {
+    const region = { name, window, bytesRead: 0 }
+    this.#regions.set(keyOf(name, window), region)
+    if (this.#regions.size > maxRemembered) this.#regions.delete(this.#regions.keys().next().value!)
+    return region
   }
 
   async #load(name: string, window: number): Promise<void> {
