@@ -9,7 +9,7 @@ import { host, type PeerProcesses } from '../peers/peer-processes.js'
 import { startCluster } from '../peers/systems/jwp.js'
 import { Traffic } from '../peers/workloads/traffic.js'
 import { pause, statusOf, until } from '../processes.js'
-import { deviceBytes, folderBytes } from './disk-use.js'
+import { bytesPerFsync, deviceBytes, folderBytes } from './disk-use.js'
 import { LineClient, publish } from './line-client.js'
 
 type Figures = Readonly<Record<string, number>>
@@ -169,6 +169,7 @@ const rows: Readonly<Record<string, readonly Case[]>> = {
     ['full log, 30-day policy', commands({ servers: 3, flags: smallLog, policyMs: month }, 30_000)],
   ],
   slow: [
+    ['one fsync per message, without JWP', async () => ({ 'bytes written': await bytesPerFsync(475, 200) })],
     ['empty log', commands({ flags: [], policyMs: month }, 5_000, 200)],
     ['full log', commands({ flags: ['--retention-age', '5s'], policyMs: 20_000 }, 30_000, 200)],
   ],
