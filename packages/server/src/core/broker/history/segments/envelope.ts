@@ -8,20 +8,23 @@ import type { ByteWriter } from './bytes.js'
 
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (each) => each.charCodeAt(0))
 
-/** These are part of the stored format. */
-const heads = [
-  '{"command":"ACTIVITY_BROADCAST","',
-  'meta":{"qos":',
-  ',"session":"',
-  '","origin":[',
-  'activity":{',
-]
-const tails = ['"authenticated_user":"', 'anonymous"}}\n']
-const phrases = [...heads, ...tails].map(bytesOf)
+/**
+ * The texts and their order are part of the stored format. Each is looked for up to this many bytes after the one
+ * before it, or from the body's end if the number is negative.
+ */
+const places = [
+  ['{"command":"ACTIVITY_BROADCAST","', 0],
+  ['meta":{"qos":', 0],
+  [',"session":"', 1],
+  ['","origin":[', 32],
+  ['activity":{', 80],
+  ['"authenticated_user":"', -64],
+  ['anonymous"}}\n', 0],
+] as const
+const phrases = places.map(([text]) => bytesOf(text))
+const reaches = places.map(([, reach]) => reach)
 const phraseBytes = phrases.reduce((sum, { length }) => sum + length, 0)
 
-/** A phrase is looked for among this many positions: after the one before it, or at the body's end. */
-const reach = 80
 /** A longer body would gain too little for the copy that each read needs. */
 export const maxPackedBytes = 1_024
 /** The most by which a packed message, with its header and posting, can be shorter than its body. */
@@ -32,13 +35,13 @@ export function pack(writer: ByteWriter, body: Uint8Array): void {
   let at = 0
   for (let k = 0; k < phrases.length; k++) {
     const phrase = phrases[k]!
-    const found = find(body, phrase, k < heads.length ? at : Math.max(at, body.length - reach))
+    const found = find(body, phrase, at, reaches[k]!)
     writer.number(found === -1 ? 0 : found - at + 1)
     if (found === -1) continue
-    while (at < found) writer.bytes[writer.length++] = body[at++]!
-    at += phrase.length
+    copy(writer, body, at, found)
+    at = found + phrase.length
   }
-  while (at < body.length) writer.bytes[writer.length++] = body[at++]!
+  copy(writer, body, at, body.length)
 }
 
 /** Accepts any bytes. The result is in a pooled buffer. */
@@ -57,12 +60,22 @@ export function unpack(bytes: Uint8Array, from: number, to: number): Uint8Array 
   return body.subarray(0, length)
 }
 
-function find(body: Uint8Array, phrase: Uint8Array, from: number): number {
-  const last = Math.min(from + reach, body.length - phrase.length)
-  for (let at = from; at <= last; at++) {
-    let k = 0
+function find(body: Uint8Array, phrase: Uint8Array, from: number, reach: number): number {
+  const [last, first] = [body.length - phrase.length, phrase[0]!]
+  const step = reach < 0 ? -1 : 1
+  let at = reach < 0 ? last : from
+  for (let left = Math.min(Math.abs(reach), last - from); left >= 0; left--, at += step) {
+    if (body[at] !== first) continue
+    let k = 1
     while (k < phrase.length && body[at + k] === phrase[k]) k++
     if (k === phrase.length) return at
   }
   return -1
+}
+
+function copy(writer: ByteWriter, body: Uint8Array, from: number, to: number): void {
+  const { bytes, length } = writer
+  if (to - from > 48) bytes.set(body.subarray(from, to), length)
+  else for (let at = from; at < to; at++) bytes[length + at - from] = body[at]!
+  writer.length += to - from
 }
