@@ -51,6 +51,9 @@ export function beyondCounts(entries: Entries, filter: string): Set<string> {
 }
 
 const textOf = (contents: readonly Uint8Array[]): string => contents.map(asciiOf).join('')
+/** The history may store a message without the text around its payload. */
+const payloadOf = (body: Uint8Array): string =>
+  asciiOf(body).replace(/^.*?"activity":\{|"authenticated_user":.*$/gs, '')
 
 export class HistoryRemoval extends Checker {
   /**
@@ -195,7 +198,7 @@ export class HistoryRemoval extends Checker {
       ])
       const stored = textOf([...disk.history.list().keys()].map((name) => disk.history.contentOf(name)))
       for (const { key, body } of entries.filter((it) => it.isActivity && isPurged(it)))
-        if (stored.includes(asciiOf(body)) && !spared.includes(asciiOf(body)))
+        if (stored.includes(payloadOf(body)) && !spared.includes(payloadOf(body)))
           this.accuse('purged messages are overwritten', `the files of ${id} hold ${key}`)
     }
     return purges.length * disks.length
