@@ -6,7 +6,7 @@ export { isShort, joinedInLog, RunBuilder, runsOfLines, uniformFrom, uniformRuns
 export { pooledBytes } from './byte-writer.js'
 export { codesOfLength } from './char-codes.js'
 export { hasMetaMember, stampOf } from './message-meta.js'
-export { readPayload, writeRecord } from './record-codec.js'
+export { readPayload, storedLineOpening, writeRecord } from './record-codec.js'
 export { unpackMessage } from './packed-wire.js'
 export {
   mayRetain,

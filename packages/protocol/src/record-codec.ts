@@ -201,3 +201,6 @@ function joined(parts: readonly Uint8Array[], allocate: Allocate): Uint8Array {
   }
   return bytes
 }
+
+/** How every stored line begins. The history leaves this text out of its files, so it must never change. */
+export const storedLineOpening = '{"command":"ACTIVITY_BROADCAST","'

@@ -130,7 +130,7 @@ test('without a retention policy, a busy topic evicts only its own messages, and
 })
 
 test('when the history is full, the topic subtree that uses the most space is evicted first', (t) => {
-  const s = server({ historyBytes: 100_000 })
+  const s = server({ historyBytes: 60_000 })
   s.change('#', month)
   s.publish(times(20, 'room'), 500)
   for (let k = 0; k < 20; k++) s.publish(range(0, 100).map((n) => `flood/${k}/${n}`))

@@ -3,7 +3,7 @@
  * gives a variable-length number: 0 if it is absent, or else one more than the number of bytes before it, which follow.
  * The rest of the body comes last. This is lossless for any bytes.
  */
-import { pooledBytes } from '@jwp/protocol/internal'
+import { pooledBytes, storedLineOpening } from '@jwp/protocol/internal'
 import type { ByteWriter } from './bytes.js'
 
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (each) => each.charCodeAt(0))
@@ -13,7 +13,7 @@ const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (each) => ea
  * before it, or from the body's end if the number is negative.
  */
 const places = [
-  ['{"command":"ACTIVITY_BROADCAST","', 0],
+  [storedLineOpening, 0],
   ['meta":{"qos":', 0],
   [',"session":"', 1],
   ['","origin":[', 32],
