@@ -7,8 +7,12 @@ info:
     The HTTP API behind the `jwp` commands and the live page. Every server serves it on its only port.
 
     A request needs the operator token unless its operation says otherwise, and must use TLS unless it comes from the
-    server's host. A POST takes a JSON object of at most 16 KiB, or 1 KiB under `/tree`. A change applies to the
-    whole cluster after the log index in its answer. `GET /log?admin` returns the audit log.
+    server's host or a `--tls-proxy`. A POST takes a JSON object of at most 16 KiB, or 1 KiB under `/tree`. A change
+    applies to the whole cluster after the log index in its answer. `GET /log?admin` returns the audit log.
+
+    Any server relays a request to another one: `/servers/NAME/drain` is the route `/drain` of the server with that
+    name or `host:port`, percent-encoded. This works with the operator token, for all routes that need it except
+    `/tree/code`. The status is 404 if there is no such server, 502 if it is unreachable, and 504 if it does not answer.
 
     A newer server may add fields and enumeration values. An older one answers a path that it lacks with status 404
     and plain text. A wrong method gets status 405 and an `Allow` header. Times named `…Ms` are Unix milliseconds.
@@ -520,7 +524,12 @@ paths:
         '503': { $ref: '#/components/responses/Unavailable' }
   /servers:
     get:
-      summary: List the servers that answer
+      summary: List the servers of the cluster
+      parameters:
+        - name: status
+          in: query
+          description: Include each server's status.
+          schema: { $ref: '#/components/schemas/Flag' }
       responses:
         '200':
           description: OK
@@ -697,8 +706,8 @@ components:
       type: http
       scheme: bearer
       description: |
-        From `/tree/pass`, for a code with the scope `operator`. A pass is valid only at the server that issued it,
-        until that restarts or its operator token changes.
+        From `/tree/pass`, for a code with the scope `operator`. It is valid for a day, at every server with the
+        operator token of the one that issued it.
     statusPass:
       { type: http, scheme: bearer, description: 'From `/tree/pass`, for a code with the scope `status`.' }
     httpToken:
@@ -1246,6 +1255,19 @@ components:
             properties:
               name: { type: string }
               place: { type: string, description: 'Its `host:port`.' }
+              status: { $ref: '#/components/schemas/Status' }
+        silent:
+          type: array
+          description: The servers that others list, but that did not answer.
+          items:
+            type: object
+            required: [endpoint, reason]
+            properties:
+              endpoint: { type: object }
+              id: { type: string }
+              reason: { type: string }
+        self: { type: string, description: The name of the server that answers. }
+        isProxied: { type: boolean, description: The request is known to have come through a proxy. }
     Load:
       type: object
       required: [nowMs, status, figures, report, cpuMs, memoryBytes]

@@ -1,4 +1,5 @@
 /** Shared by JWP's own packages. Unstable: any release may change or remove these names. */
 export { FileAddonUnavailable, loadFileAddon } from './file-addon.js'
 export { flushFolder, flushFolderSync } from './flush-folder.js'
+export { linkProtocol } from './handshake-queue.js'
 export { ProcessLog, type LogSettings } from './process-log.js'

@@ -63,6 +63,12 @@ export function applyChange(cluster: ClusterState | undefined, change: TreeChang
   }
 }
 
+/** Completes a whole tree, such as the first after a reconnect, with the servers that it no longer lists. */
+export function withGone(cluster: ClusterState | undefined, whole: TreeChange): TreeChange {
+  const ids = new Set(whole.servers.map(({ id }) => id))
+  return { ...whole, gone: (cluster?.tree.servers ?? []).map(({ id }) => id).filter((id) => !ids.has(id)) }
+}
+
 /** Splits the servers into those in the tree and those that have left or been lost. */
 export function presentAndGone({
   tree,
@@ -111,8 +117,10 @@ function eventOf(
       tookMs: healed.tookMs,
     }
   if (before === undefined) return { atMs, text: `${name} joined and ${place}` }
+  // A silent server that no parent lists has its address as its id, which says nothing about a restart.
+  if (before.role === 'silent' && (before.id === now.id || before.id === before.place))
+    return { atMs, text: `${name} is reachable again and ${place}` }
   if (before.id !== now.id || before.role === 'gone') return { atMs, text: `${name} restarted and ${place}` }
-  if (before.role === 'silent') return { atMs, text: `${name} is reachable again and ${place}` }
   if (before.role !== role || before.parent !== now.parent) return { atMs, text: `${name} ${place} now` }
   return undefined
 }

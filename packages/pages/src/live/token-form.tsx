@@ -19,8 +19,9 @@ export function TokenForm({ refusal, again }: TokenFormProps) {
       <h2>This dashboard requires authentication</h2>
       <p role="alert">Server response: {refusal}.</p>
       <p>
-        On the server's host, <code>jwp dashboard</code> prints a login URL for this page. For remote access,
-        enter the server's token (<code>--http-token</code>):
+        <code>jwp dashboard</code> prints a login URL for this page. Operators can also{' '}
+        <a href="#clients">log in with their token</a>. To see only the tree, enter the servers'{' '}
+        <code>--http-token</code>:
       </p>
       <label>
         Token <input name="token" type="password" autocomplete="off" required />

@@ -6,7 +6,8 @@ import type { TreeChange } from '@jwp/protocol'
 import { errorOf, headers, post } from './http.js'
 
 export interface Listener {
-  readonly onChange: (change: TreeChange) => void
+  /** `isWhole`: the change lists all servers, as the first of a connection does. */
+  readonly onChange: (change: TreeChange, isWhole: boolean) => void
   /** Called with whether the page may kill, pause and restart servers. */
   readonly onMay: (mayAct: boolean) => void
   /** Called with the reason if access is refused. There is no automatic retry. */
@@ -14,16 +15,28 @@ export interface Listener {
 }
 
 const againAfterMs = 1_000
+/** A server sends a change every few seconds at least. A proxy would not notice that its host has gone. */
+const silenceLimitMs = 10_000
 
 /** Follows the event stream, reconnecting until the page is closed or access is refused. */
 export async function followTree(listener: Listener): Promise<void> {
   for (;;) {
+    const connection = new AbortController()
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const onActivity = (): void => {
+      clearTimeout(timer)
+      timer = setTimeout(() => connection.abort(), silenceLimitMs)
+    }
     try {
-      const response = await fetch('tree/events', { headers: headers(), cache: 'no-store' })
+      onActivity()
+      const { signal } = connection
+      const response = await fetch('tree/events', { headers: headers(), cache: 'no-store', signal })
       if (response.status === 403) return listener.onRefused(await errorOf(response))
-      if (response.ok && response.body !== null) await read(response.body, listener)
+      if (response.ok && response.body !== null) await read(response.body, listener, onActivity)
     } catch {
       // The server is unreachable. The header shows how stale the data is.
+    } finally {
+      clearTimeout(timer)
     }
     await new Promise((resolve) => setTimeout(resolve, againAfterMs))
   }
@@ -42,20 +55,27 @@ export async function act(does: string, name: string): Promise<string | undefine
   }
 }
 
-async function read(body: ReadableStream<Uint8Array>, listener: Listener): Promise<void> {
+async function read(
+  body: ReadableStream<Uint8Array>,
+  listener: Listener,
+  onActivity: () => void,
+): Promise<void> {
   const reader = body
     .pipeThrough(new TextDecoderStream() as ReadableWritablePair<string, Uint8Array>)
     .getReader()
   let text = ''
+  let isWhole = true
   for (;;) {
     const { value, done } = await reader.read()
     if (done) return
+    onActivity()
     const events = (text + value).split('\n\n')
     text = events.pop() ?? ''
     for (const event of events) {
       const data: unknown = JSON.parse(/(?:^|\n)data: ([^\n]*)/.exec(event)?.[1] ?? 'null')
       if (event.startsWith('event: may')) listener.onMay((data as { act: boolean }).act)
-      else if (data !== null) listener.onChange(data as TreeChange)
+      else if (data !== null) listener.onChange(data as TreeChange, isWhole)
+      isWhole = event.startsWith('event: may')
     }
   }
 }

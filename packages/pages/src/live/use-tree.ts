@@ -1,6 +1,6 @@
 /** Follows the tree of servers. The header needs it in every view. */
 import { useEffect, useState } from 'preact/hooks'
-import { applyChange, type ClusterState } from './cluster-state.js'
+import { applyChange, withGone, type ClusterState } from './cluster-state.js'
 import { followTree } from './tree-source.js'
 
 export interface FollowedTree {
@@ -21,8 +21,8 @@ export function useTree(): FollowedTree {
   const follow = (): void => {
     setRefusal(undefined)
     void followTree({
-      onChange: (change) => {
-        setCluster((cluster) => applyChange(cluster, change))
+      onChange: (change, isWhole) => {
+        setCluster((cluster) => applyChange(cluster, isWhole ? withGone(cluster, change) : change))
         setSeenMs(performance.now())
       },
       onMay: setMayAct,

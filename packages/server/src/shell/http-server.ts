@@ -1,10 +1,9 @@
 /** Everything that a server answers over HTTP, and the tokens that guard it. */
-import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
 import { hostOf, type DialTls } from '@jwp/lines'
-import type { Address, Refusal } from '@jwp/protocol'
+import type { Address, MachineFacts, Refusal } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import {
   bearerOf,
@@ -22,13 +21,14 @@ import { statusRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
 import { ClusterQueries } from './operator/cluster-queries.js'
 import { EventFeed } from './operator/event-feed.js'
-import { OperatorApi, whyNoOperator, type OperatorServer } from './operator/operator-api.js'
+import { OperatorAccess } from './operator/operator-access.js'
+import { OperatorApi, type OperatorServer } from './operator/operator-api.js'
 import { OperatorRequests } from './operator/operator-requests.js'
 import { operatorRoutes } from './operator/routes.js'
+import { ServerRelay } from './operator/server-relay.js'
 import { TraceRoute } from './operator/trace-route.js'
 import { serverMetrics, type ShellCounters } from './metrics.js'
 import { pageRoutes, siteRoutes } from './site-routes.js'
-import { Passes } from './watch/passes.js'
 import { watchFrom } from './watch/server-watch.js'
 import type { TreeWatch } from './watch/tree-watch.js'
 import { WatchApi, whyNoTree } from './watch/watch-api.js'
@@ -36,11 +36,12 @@ import type { RefusalLog } from './refusal-log.js'
 import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 
 /** The functions are called once the server has started. */
-export interface HttpServerNeeds extends Omit<OperatorServer, 'cluster' | 'requests' | 'watch'> {
+export interface HttpServerNeeds extends Omit<OperatorServer, 'cluster' | 'requests'> {
   readonly port: () => SharedPort
   /** The cluster's servers, including dead ones, so that pages served by any of them can fail over to this one. */
   readonly contacts: () => readonly Address[]
   readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
+  readonly machine: () => MachineFacts
   readonly refusals: RefusalLog
   readonly takesTokens: boolean
   readonly tls: DialTls | undefined
@@ -58,9 +59,9 @@ export class HttpServer {
   readonly #watch: TreeWatch
   readonly #feed: EventFeed
   readonly #openFeeds = new OpenFeeds()
-  readonly #passes = new Passes()
+  readonly #operators: OperatorAccess
+  readonly #relay: ServerRelay
   readonly #eventCounts = new Map<string, number>()
-  #operatorToken: string
   #httpToken: string | undefined
   #maxRate: number | undefined
   #metrics: MetricsRegistry | undefined
@@ -69,13 +70,19 @@ export class HttpServer {
     options: ServerProcessOptions,
     private readonly server: HttpServerNeeds,
   ) {
-    this.#operatorToken = options.operatorToken ?? randomBytes(16).toString('hex')
-    this.localToken = options.operatorToken === undefined ? this.#operatorToken : undefined
+    const operators = new OperatorAccess(options, (code) => this.cluster.spendElsewhere(code))
+    this.#operators = operators
+    this.localToken = options.operatorToken === undefined ? operators.token : undefined
     this.#httpToken = options.httpToken
     this.#maxRate = options.maxRate
     this.requests = new OperatorRequests(server.handle)
     this.traces = new TraceRoute(server.handle)
-    this.cluster = new ClusterQueries(server)
+    this.cluster = new ClusterQueries({
+      ...server,
+      issueTicket: () => operators.tickets.issue(),
+      spendCode: (code) => operators.passes.spend(code),
+    })
+    this.#relay = new ServerRelay({ cluster: this.cluster, tls: server.tls, token: () => operators.token })
     this.#feed = new EventFeed(() => server.self().name)
     this.#watch = watchFrom(server)
     const ownHosts = (): (string | undefined)[] => [options.advertisedHost, options.bindHost, hostname()]
@@ -112,12 +119,12 @@ export class HttpServer {
     ])
     const watchApi = new WatchApi({
       watch: this.#watch,
-      passes: this.#passes,
+      passes: operators.passes,
       feeds: this.#openFeeds,
       // A proxy may serve the live page under a web origin. Apps and other pages have no use for its routes.
       whyForeign: whyNotAmong((origin) => /^https?:/i.test(origin)),
       whyNoAccess: (request) => noteRefusal(request, whyNoTree(request, access())),
-      whyNoCode: (request) => noteRefusal(request, whyNoOperator(request, this.#operatorToken)),
+      whyNoCode: (request) => noteRefusal(request, operators.whyNot(request)),
       whyFull: (request, response) => server.port().admitAsClient(request, response, true),
     })
     const httpClients = new HttpClients({
@@ -131,21 +138,21 @@ export class HttpServer {
       whyFull: (request, response, isStream) => server.port().admitAsClient(request, response, isStream),
       maxRate: () => this.#maxRate,
     })
-    const operatorServer = { ...server, requests: this.requests, cluster: this.cluster, watch: this.#watch }
-    const operators = new OperatorApi(
-      () => this.#operatorToken,
-      this.#openFeeds,
-      operatorRoutes(operatorServer, {
+    const operatorServer = { ...server, requests: this.requests, cluster: this.cluster }
+    const operatorApi = new OperatorApi({
+      routes: operatorRoutes(operatorServer, {
         feed: this.#feed,
         traces: this.traces,
         whyFull: (response) => server.port().admitAsClient(response.req, response, true),
       }),
-      (request, info) => onRefused(request, { code: 'bad-token', info }),
-      (pass) => this.#passes.isOperator(pass),
-    )
+      access: operators,
+      relay: this.#relay,
+      feeds: this.#openFeeds,
+      onRefused: (request, info) => onRefused(request, { code: 'bad-token', info }),
+    })
     this.whyForeign = whyNot
     this.answer = (request, response) => {
-      if (![operators, httpClients, watchApi].some((api) => api.answer(request, response)))
+      if (![operatorApi, httpClients, watchApi].some((api) => api.answer(request, response)))
         http.answer(request, response)
     }
   }
@@ -161,9 +168,8 @@ export class HttpServer {
   }
 
   renew({ operatorToken, httpToken }: Renewal): void {
-    this.#operatorToken = operatorToken ?? this.#operatorToken
     this.#httpToken = httpToken ?? this.#httpToken
-    if (operatorToken !== undefined) this.#passes.withdraw()
+    if (operatorToken !== undefined) this.#operators.renew(operatorToken)
     this.#openFeeds.endRefused()
   }
 
@@ -192,6 +198,7 @@ export class HttpServer {
     this.#watch.end()
     this.traces.close()
     this.cluster.close()
+    this.#relay.close()
     this.#feed.end()
   }
 }

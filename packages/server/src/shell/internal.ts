@@ -7,7 +7,9 @@ import type { Downgraded } from './disk/history/format-1/downgrade.js'
 import { rangesFrom } from './listen.js'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
+export type { ServersAnswer } from './operator/cluster-routes.js'
 export { serverVersions } from './operator/server-versions.js'
+export { writePrivateJson } from './private-file.js'
 
 /**
  * Runs the start-up checks that need neither a port nor the data folder.
@@ -19,6 +21,7 @@ export function checkStart(options: ServerProcessOptions): void {
     throw new CannotStart('bad-option', '--mqtt-port must differ from -lp, which also accepts MQTT')
   rangesFrom('--trusted-address', options.trustedAddresses)
   rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
+  rangesFrom('--tls-proxy', options.tlsProxies)
   dialIdentityOf(options)
   openClientCa(options)
   checkAccounts(options)

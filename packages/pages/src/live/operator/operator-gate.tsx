@@ -35,7 +35,7 @@ export function OperatorGate({ onLogin, children }: OperatorGateProps) {
       <h2>This view requires operator access</h2>
       {refusal !== undefined && <p class="soft">The server refused this tab's credential: {refusal}.</p>}
       <p>
-        It shows addresses and payloads, and can disconnect clients. On the server's host, run{' '}
+        It shows addresses and payloads, and can disconnect clients. Run{' '}
         <code>jwp dashboard --operator --open</code>, or enter the operator token. This tab keeps only a pass,
         never the token.
       </p>

@@ -432,6 +432,13 @@ export const sharedServerOptions = defineOptions({
     group: groups.clients,
     help: 'Addresses exempt from per-address connection and login limits, such as a shared NAT',
   },
+  tlsProxies: {
+    flag: 'tls-proxy',
+    kind: listOf(addressRange),
+    otherwise: 'none',
+    group: groups.clients,
+    help: 'Addresses of proxies at which TLS ends; operator requests from them need no TLS of their own',
+  },
   proxyProtocolFrom: {
     flag: 'proxy-protocol-from',
     kind: listOf(addressRange),

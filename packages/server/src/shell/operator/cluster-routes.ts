@@ -1,9 +1,9 @@
 /** Operator routes for the servers of the cluster. */
-import { steadyUnixMs } from '@jwp/lines'
-import { newestLevel, type ServerStatus, type TreeChange } from '@jwp/protocol'
+import { hasOrigin, steadyUnixMs } from '@jwp/lines'
+import { newestLevel, type ServerStatus } from '@jwp/protocol'
 import type { DrainProgress, LoadReport, ServerFigures } from '@jwp/server/core'
 import { withoutSecrets } from '../http-routes.js'
-import type { TreeWatch } from '../watch/tree-watch.js'
+import type { SilentServer } from '../watch/network-view.js'
 import { oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
 import { serverVersions, type ServerVersions } from './server-versions.js'
@@ -127,26 +127,33 @@ export interface ListedServer {
   readonly place: string
 }
 
-/** GET `/servers`: the servers of the cluster, for commands that query each of them. */
-const serversRoute = ({ watch }: OperatorServer): OperatorRoute => ({
+/** The response of GET `/servers`. Servers that cannot relay requests send only the names and places. */
+export interface ServersAnswer {
+  readonly servers: readonly (ListedServer & { readonly status?: ServerStatus })[]
+  readonly silent?: readonly SilentServer[]
+  /** The name of the server that answers. */
+  readonly self?: string
+  /** Whether the request is known to have come through a proxy, which may choose another server for the next one. */
+  readonly isProxied?: boolean
+}
+
+/** GET `/servers`: the servers of the cluster. With `?status`, each has its status, without secrets. */
+const serversRoute = ({ cluster, self }: OperatorServer): OperatorRoute => ({
   path: '/servers',
-  read: async () => {
-    const { servers } = await firstSample(watch)
-    const listed = servers.filter(({ role }) => role !== 'silent' && role !== 'gone')
-    return [200, { servers: listed.map(({ name, place }): ListedServer => ({ name, place })) }]
+  read: async (query, request) => {
+    const { servers, silent } = await cluster.walk()
+    const answer: ServersAnswer = {
+      servers: servers.map((status) => ({
+        name: status.name,
+        place: `${status.hostname}:${status.port}`,
+        ...(query.has('status') && { status: withoutSecrets(status) as ServerStatus }),
+      })),
+      silent,
+      self: self().name,
+      isProxied: hasOrigin(request.socket) || 'x-forwarded-for' in request.headers,
+    }
+    return [200, answer]
   },
 })
-
-function firstSample(watch: Pick<TreeWatch, 'follow'>): Promise<TreeChange> {
-  return new Promise((resolve) => {
-    const unfollow = watch.follow((change) => {
-      resolve(JSON.parse(change) as TreeChange)
-      // Defer the call, since this callback may run before `follow` has returned `unfollow`.
-      setImmediate(() => {
-        unfollow()
-      })
-    })
-  })
-}
 
 export const clusterRoutes = [drainRoute, promoteRoute, levelRoute, loadRoute, serversRoute]

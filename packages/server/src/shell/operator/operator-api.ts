@@ -1,20 +1,21 @@
 /**
  * The operator API: a list of HTTP routes, one for each command. Every request needs the operator token, even from
  * loopback. The dashboard's routes also accept a pass, a browser credential that is obtained with that token.
+ * `/servers/NAME/PATH` is the route `/PATH` of the server NAME.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { TLSSocket } from 'node:tls'
-import { isFromThisMachine } from '@jwp/lines'
-import { answerWithoutEnd, bearerOf, failRequest, isSameText, jsonAnswer } from '@jwp/transport'
+import { unescape } from 'node:querystring'
+import { answerWithoutEnd, failRequest, jsonAnswer } from '@jwp/transport'
 import type { Address } from '@jwp/protocol'
 import type { ServerCore, ServerInput } from '@jwp/server/core'
 import type { ClientShell } from '../client-shell.js'
 import type { OpenFeeds } from '../open-feeds.js'
 import { readBody } from '../read-body.js'
-import type { TreeWatch } from '../watch/tree-watch.js'
 import type { ClusterQueries } from './cluster-queries.js'
 import { Busy } from './job-runner.js'
+import type { OperatorAccess } from './operator-access.js'
 import type { OperatorAnswer, OperatorRequests } from './operator-requests.js'
+import type { ServerRelay } from './server-relay.js'
 
 /** The limit of a POST body. Its strings have limits of their own. */
 const maxBodyBytes = 16_384
@@ -27,7 +28,6 @@ export interface OperatorServer {
   readonly clients: ClientShell
   readonly requests: Pick<OperatorRequests, 'ask'>
   readonly cluster: Pick<ClusterQueries, 'askAll' | 'run' | 'walk'>
-  readonly watch: TreeWatch
 }
 
 export interface OperatorRoute {
@@ -35,47 +35,72 @@ export interface OperatorRoute {
   /** Whether the web dashboard may use this route with a pass, its substitute for the operator token. */
   readonly isForPages?: boolean
   /** Handles GET. */
-  readonly read?: (query: URLSearchParams) => OperatorAnswer | Promise<OperatorAnswer>
+  readonly read?: (
+    query: URLSearchParams,
+    request: IncomingMessage,
+  ) => OperatorAnswer | Promise<OperatorAnswer>
   /** Handles POST with a JSON body. If it throws, the error's message is sent with status 400. */
   readonly change?: (body: Record<string, unknown>) => Promise<OperatorAnswer>
   /** Handles a GET with a long or endless response, which the handler writes itself. */
   readonly stream?: (query: URLSearchParams, response: ServerResponse) => void
 }
 
+export interface OperatorApiNeeds {
+  readonly routes: readonly OperatorRoute[]
+  readonly access: OperatorAccess
+  readonly relay: ServerRelay
+  readonly feeds: OpenFeeds
+  readonly onRefused: (request: IncomingMessage, info: string) => void
+}
+
 export class OperatorApi {
-  /** @param token returns the current operator token */
-  constructor(
-    private readonly token: () => string,
-    private readonly feeds: OpenFeeds,
-    private readonly routes: readonly OperatorRoute[],
-    private readonly onRefused: (request: IncomingMessage, info: string) => void,
-    private readonly isOperatorPass: (pass: string) => boolean = () => false,
-  ) {}
+  constructor(private readonly needs: OperatorApiNeeds) {}
 
   /** Handles the request, or returns false if its path is not an operator route. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
-    const [path, query] = (request.url ?? '').split(/\?(.*)/s)
-    const route = this.routes.find((each) => each.path === path)
+    const { routes, access, feeds, onRefused } = this.needs
+    const [, server, url] = /^(?:\/servers\/([^/?]+)(?=\/))?(.*)$/s.exec(request.url ?? '')!
+    const [path, query] = url!.split(/\?(.*)/s)
+    const route = routes.find((each) => each.path === path)
     if (route === undefined) return false
-    const whyNot = whyNoOperator(
-      request,
-      this.token(),
-      route.isForPages === true ? this.isOperatorPass : undefined,
-    )
+    const isRelayed = server === undefined && access.redeemTicket(request)
+    const whyNot = isRelayed ? undefined : access.whyNot(request, route.isForPages && server === undefined)
     if (whyNot !== undefined) {
-      this.onRefused(request, whyNot)
+      onRefused(request, whyNot)
       request.resume()
-      send(response, [403, { error: whyNot }])
-    } else if (request.method === 'GET' && route.stream !== undefined) {
-      request.resume()
+      refuse(response, 403, whyNot)
+      return true
+    }
+    const stream = request.method === 'GET' ? route.stream : undefined
+    if (stream !== undefined) {
       answerWithoutEnd(request, response)
-      this.feeds.add(response, () => whyNoOperator(request, this.token()))
-      route.stream(new URLSearchParams(query), response)
-    } else
-      answerOf(route, request, response, new URLSearchParams(query))
-        .then((answer) => send(response, answer))
-        .catch((error: unknown) => failRequest(response, error))
+      // A relayed stream is ended by the server that has checked the token.
+      feeds.add(response, () => (isRelayed ? undefined : access.whyNot(request)))
+    }
+    const answerHere = async (): Promise<void> => {
+      if (stream === undefined)
+        return send(response, await answerOf(route, request, response, new URLSearchParams(query)))
+      request.resume()
+      stream(new URLSearchParams(query), response)
+    }
+    const answering =
+      server === undefined ? answerHere() : this.#relay(server, url!, request, response, answerHere)
+    answering.catch((error: unknown) => failRequest(response, error))
     return true
+  }
+
+  async #relay(
+    server: string,
+    url: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+    answerHere: () => Promise<void>,
+  ): Promise<void> {
+    const outcome = await this.needs.relay.relay(unescape(server), url, request, response)
+    if (outcome === undefined || response.destroyed) return
+    if (outcome === 'here') return answerHere()
+    request.resume()
+    send(response, outcome)
   }
 }
 
@@ -91,27 +116,13 @@ async function answerOf(
         (JSON.parse(await readBody(request, maxBodyBytes)) ?? {}) as Record<string, unknown>,
       )
     request.resume()
-    if (request.method === 'GET' && read !== undefined) return await read(query)
+    if (request.method === 'GET' && read !== undefined) return await read(query, request)
   } catch (error) {
     return [error instanceof Busy ? 503 : 400, { error: (error as Error).message }]
   }
   const methods = [(read ?? stream) && 'GET', change && 'POST'].filter((method) => method !== undefined)
   response.setHeader('allow', methods.join(', '))
   return [405, { error: `only ${methods.join(' and ')} ${methods.length > 1 ? 'are' : 'is'} allowed` }]
-}
-
-/** Why this request does not come from an operator. */
-export function whyNoOperator(
-  request: IncomingMessage,
-  token: string,
-  isPass?: (pass: string) => boolean,
-): string | undefined {
-  const given = bearerOf(request)
-  if (given === undefined) return 'the operator token is required as a bearer token'
-  const { socket } = request
-  const isSecret = (socket as Partial<TLSSocket>).encrypted === true || isFromThisMachine(socket)
-  if (!isSecret) return 'remote operator requests require TLS'
-  return isSameText(given, token) || isPass?.(given) === true ? undefined : 'wrong operator token'
 }
 
 /** Sends an error, for a route that writes its own response. */

@@ -42,7 +42,7 @@ export async function openLocalPage({
   askOperatorApi,
 }: LocalPageOptions): Promise<LocalPage> {
   const watch = new TreeWatch({ look, everyMs })
-  const passes = new Passes(codeLifeMs)
+  const passes = new Passes({ codeLifeMs })
   const closed = (): string => 'open this page with the URL that jwp printed'
   const api = new WatchApi({
     ...{ watch, passes, act, whyForeign: whyForeignHere },

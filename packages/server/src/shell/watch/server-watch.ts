@@ -5,7 +5,7 @@ import type { ServerCore } from '@jwp/server/core'
 import { busiestTopics, sampleOf } from './sample-of.js'
 import { StatusLines } from './status-lines.js'
 import { TreeWatch } from './tree-watch.js'
-import { walkNetwork, type AskStatus, type StatusTarget } from './walk-network.js'
+import { isAt, walkNetwork, type AskStatus, type StatusTarget } from './walk-network.js'
 
 const everyMs = 1_000
 
@@ -18,12 +18,8 @@ export interface ServerWatchNeeds {
 
 export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
   const connections = new StatusLines(tls)
-  const ask: AskStatus = (target) => {
-    const { port, secret } = self()
-    return target.port === port && target.secret === secret
-      ? Promise.resolve(core().status())
-      : connections.ask(target)
-  }
+  const ask: AskStatus = (target) =>
+    isAt(self(), target) ? Promise.resolve(core().status()) : connections.ask(target)
   /**
    * The servers that answered the last poll. They are polled again, since no server lists one that has just lost its
    * parent.

@@ -58,6 +58,15 @@ export async function walkNetwork(start: readonly StatusTarget[], ask: AskStatus
   return { servers: [...servers.values()], silent, failures, answered }
 }
 
+/**
+ * Whether a target is the server at `self`. Hosts often share a port and a secret, and others may know a server by
+ * another host name than it advertises.
+ */
+export const isAt = (self: Address, target: StatusTarget & Partial<Address>): boolean =>
+  target.port === self.port &&
+  target.secret === self.secret &&
+  (target.host === self.host || target.name === self.name)
+
 interface Candidate {
   readonly target: StatusTarget
   /** Set for a child that its parent listed, so that it can be shown under that parent even if it does not answer. */

@@ -71,7 +71,11 @@ export class WatchApi {
       ...liveStreamHeaders,
       'x-content-type-options': 'nosniff',
     })
-    response.write(`event: may\ndata: ${JSON.stringify({ act: act !== undefined })}\n\n`)
+    const follow = (): (() => void) => {
+      // This event also tells the page that the next change is the whole tree.
+      response.write(`event: may\ndata: ${JSON.stringify({ act: act !== undefined })}\n\n`)
+      return watch.follow(write)
+    }
     let isBehind = false
     const write = (change: string): void => {
       if (response.writableLength > maxUnreadBytes) {
@@ -82,12 +86,12 @@ export class WatchApi {
         // The page has missed changes, so subscribe again, which sends the whole tree first.
         isBehind = false
         unfollow()
-        unfollow = watch.follow(write)
+        unfollow = follow()
         return
       }
       response.write(`data: ${visibleJson(change)}\n\n`)
     }
-    let unfollow = watch.follow(write)
+    let unfollow = follow()
     response.once('close', () => {
       unfollow()
     })
@@ -103,7 +107,7 @@ export class WatchApi {
       return refusal === undefined ? [200, { code: passes.newCode(scope), scope }] : [403, { error: refusal }]
     }
     if (path === '/tree/pass') {
-      const pass = passes.trade(String(body['code']))
+      const pass = await passes.trade(String(body['code']))
       return pass === undefined
         ? [403, { error: 'this code is already used or has expired: request a new one' }]
         : [200, { pass }]
