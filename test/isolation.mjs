@@ -10,6 +10,8 @@ const [{ default: Runner }, { default: Test }] = await Promise.all(['runner.js',
 const testSettings = /^JWP_(CHROMIUM|FLIPS|FLIPS_SEED|STORIES)$/
 for (const name of Object.keys(process.env))
   if (name.startsWith('JWP_') && !testSettings.test(name)) delete process.env[name]
+// The developer's selected context would send the tests' commands to a real cluster.
+process.env.JWP_CONTEXT = 'local'
 
 // Run a file's tests one at a time if it starts processes. Concurrent tests with several processes each would starve
 // each other.

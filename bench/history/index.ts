@@ -58,7 +58,7 @@ async function fill(cluster: BenchCluster, messages: number, topics: number) {
   const server = await cluster.startServer(undefined, dataFlags(cluster, 'a'))
   const policy = ['retention', 'set', 'room/#', '--age', '30d', '-rp', String(server.port)]
   await promisify(execFile)(process.execPath, [jwpFile, ...policy], {
-    env: { ...process.env, JWP_RUNTIME_DIR: cluster.folder },
+    env: { ...process.env, JWP_RUNTIME_DIR: cluster.folder, JWP_CONTEXT: 'local' },
   })
   const startMs = Date.now()
   await publish(server.port, messages, (id) => publishLine(id, `room/${id % topics}`))

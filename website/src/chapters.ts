@@ -50,6 +50,7 @@ export const chapters: readonly Chapter[] = [
       'docs/operate/platforms.md',
       'docs/operate/checklist.md',
       'docs/operate/servers.md',
+      'docs/operate/commands.md',
       'docs/operate/configuration.md',
       'docs/operate/scaling.md',
       'docs/operate/clocks.md',

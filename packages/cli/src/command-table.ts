@@ -11,6 +11,7 @@ import ClientsCommand from './commands/clients.js'
 import ClockCommand from './commands/clock.js'
 import CompletionCommand from './commands/completion.js'
 import ConfigCommand from './commands/config.js'
+import ContextCommand from './commands/context.js'
 import DashboardCommand from './commands/dashboard.js'
 import DemoCommand from './commands/demo.js'
 import DoctorCommand from './commands/doctor.js'
@@ -78,7 +79,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     downgrade: DowngradeCommand,
   },
   TEST: { demo: DemoCommand, chaos: ChaosCommand, sim: SimCommand },
-  SHELL: { completion: CompletionCommand },
+  SHELL: { context: ContextCommand, completion: CompletionCommand },
 }
 
 export const COMMANDS: Commands = Object.fromEntries(

@@ -73,10 +73,14 @@ test('events that differ only in their id are each reported exactly once', (t) =
 })
 
 test("jwp events prints the other servers' events if one server is too old to report them", async (t) => {
-  const old = await fakeServer(t, (_request, response) => response.writeHead(404).end())
+  const statusAt = (port: number | undefined, children: readonly object[]): string =>
+    JSON.stringify({ status: { id: `${port}#1`, hostname: '127.0.0.1', port, ancestry: [], children } })
+  const old = await fakeServer(t, ({ url, socket }, response) =>
+    url === '/users' ? response.end(statusAt(socket.localPort, [])) : response.writeHead(404).end(),
+  )
   const { host, port } = await fakeServer(t, ({ url, socket }, response) => {
-    const servers = [old.port, socket.localPort].map((at) => ({ name: 'a', place: `localhost:${at}` }))
-    response.end(`${JSON.stringify(url === '/servers' ? { servers } : { ...login, eventId: 'a.1' })}\n`)
+    if (url === '/users') response.end(statusAt(socket.localPort, [{ address: old }]))
+    else response.end(`${JSON.stringify(url === '/servers?status' ? {} : { ...login, eventId: 'a.1' })}\n`)
   })
   const result = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
   t.regex(result.stdout, /"event":"login"/)

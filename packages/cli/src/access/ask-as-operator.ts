@@ -7,10 +7,12 @@ import {
 } from 'node:http'
 import { request as tlsRequest } from 'node:https'
 import { isLoopbackHost } from '@jwp/protocol'
-import { contextOf, isFromThisMachine, type TlsIdentity } from '@jwp/lines'
+import { isFromThisMachine } from '@jwp/lines'
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { listLocalServers, type LocalServer } from '@jwp/server'
+import { announceContext } from '../context/active-context.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import { dialTlsOf, type OperatorTls } from '../secrets/operator-tls.js'
 import { ResponseTimeout, unanswered } from './unanswered.js'
 
 /** Default timeout. A server waits at most 10 s for a commit, so a longer silence means it is hung or unreachable. */
@@ -21,12 +23,14 @@ export interface TargetOptions {
   /** The server's port, or undefined for the first local server. */
   readonly port: number | undefined
   readonly token: string | undefined
-  readonly tls: TlsIdentity | undefined
+  readonly tls: OperatorTls | undefined
 }
 
 export interface OperatorTarget extends TargetOptions {
   readonly port: number
   readonly token: string
+  /** The name of the server that is to answer, if the one at `host` and `port` is only to relay requests. */
+  readonly relayTo?: string
 }
 
 /**
@@ -120,7 +124,9 @@ export function requestAsOperator(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const method = value === undefined ? 'GET' : 'POST'
-    const asked = unsentRequest(place, { path, method, timeout: silenceMs, ...(signal && { signal }) })
+    if (value !== undefined) announceContext()
+    const url = place.relayTo === undefined ? path : `/servers/${encodeURIComponent(place.relayTo)}${path}`
+    const asked = unsentRequest(place, { path: url, method, timeout: silenceMs, ...(signal && { signal }) })
     let response: IncomingMessage | undefined
     asked.on('response', (begun) => resolve((response = begun)))
     asked.on('timeout', () => (response ?? asked).destroy(new ResponseTimeout(silenceMs)))
@@ -142,13 +148,14 @@ export function requestAsOperator(
 
 function unsentRequest({ host, port, token, tls }: OperatorTarget, more: RequestOptions): ClientRequest {
   const options = { ...more, host, port, headers: { authorization: `Bearer ${token}` } }
-  // As on links between servers, verify the signature of the cluster's CA but not the hostname.
-  const secure = tls && { secureContext: contextOf(tls), checkServerIdentity: () => undefined }
-  return secure === undefined ? plainRequest(options) : tlsRequest({ ...options, ...secure })
+  if (tls === undefined) return plainRequest(options)
+  const { context, checksHost } = dialTlsOf(tls)
+  const secure = { secureContext: context, ...(!checksHost && { checkServerIdentity: () => undefined }) }
+  return tlsRequest({ ...options, ...secure })
 }
 
 const inTheClear = ({ host, port }: OperatorTarget): CliFailure =>
   CliFailure.refused(
     `refusing to send the operator token to ${host}:${port} without TLS`,
-    'pass --tls-cert, --tls-key and --tls-ca, or run the command on that host',
+    'pass --tls or --tls-ca, or run the command on that host',
   )

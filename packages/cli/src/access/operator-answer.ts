@@ -81,6 +81,9 @@ class TokenRefused extends CliFailure {}
 /** Whether the server refused the operator token, in which case retrying is pointless. */
 export const isRefusal = (failure: unknown): failure is CliFailure => failure instanceof TokenRefused
 
+/** Whether a proxy or a relaying server has failed to reach the server that was to answer. */
+const isOutOfReach = (code: number): boolean => code === 502 || code === 504
+
 function refusal(
   { code, text }: OperatorResponse,
   command: string,
@@ -88,6 +91,11 @@ function refusal(
 ): CliFailure {
   const answer = objectIn(text) ?? {}
   const { error } = answer
+  if (isOutOfReach(code))
+    return CliFailure.unreachable(
+      typeof error === 'string' ? error : `the proxy cannot reach a server (HTTP status ${code})`,
+      'jwp tree, to see which servers answer',
+    )
   if (typeof error === 'string')
     return code === 403
       ? new TokenRefused(error, {
@@ -97,7 +105,12 @@ function refusal(
       : new RequestRejected(code, answer, advice)
   // Recognise this refusal by its text, which is the same in all versions. Older servers send no error code.
   if (text.includes('speaks TLS only'))
-    return CliFailure.refused('this server requires TLS', 'pass --tls-cert, --tls-key and --tls-ca')
+    return CliFailure.refused(
+      'this server requires TLS',
+      "pass the cluster's CA as --tls-ca, or --tls for a public one",
+    )
+  if (/plain HTTP request was sent to HTTPS port/.test(text))
+    return CliFailure.refused('this proxy requires TLS', 'pass --tls, or its CA as --tls-ca')
   return CliFailure.unreachable(
     `the server does not support "${command}"`,
     'jwp tree, to check server versions',

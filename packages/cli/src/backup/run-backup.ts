@@ -7,6 +7,7 @@ import { rename, rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
 import { operatorTarget, type TargetOptions } from '../access/ask-as-operator.js'
+import { findServer } from '../access/find-server.js'
 import { operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { counted } from '../terminal/readable-numbers.js'
@@ -16,14 +17,18 @@ import { print } from '../terminal/print.js'
 /** @throws CliFailure */
 export async function runBackup(
   file: string,
-  asked: TargetOptions & { readonly allowStale?: boolean },
+  asked: TargetOptions & { readonly allowStale?: boolean; readonly server?: string | undefined },
 ): Promise<void> {
-  const place = operatorTarget(asked, 'jwp backup <file> -rh <host> -rp <port>')
+  const { server } = asked
+  const place =
+    server === undefined
+      ? operatorTarget(asked, 'jwp backup <file> -rh <host> -rp <port>')
+      : await findServer({ ...asked, server })
   const response = await operatorStream(
     place,
     asked.allowStale === true ? '/backup?allow-stale' : '/backup',
     'jwp backup',
-    { advice: 'use another server (-rp), or if none commits, a new file and --allow-stale' },
+    { advice: 'use another server (--server), or if none commits, a new file and --allow-stale' },
   )
   const draft = `${file}.${process.pid}.part`
   try {
@@ -45,15 +50,15 @@ export async function runBackup(
     print(`${file}: ${what.join(', ')}, taken at ${about.made}`)
     if (history !== undefined && history.damaged > 0)
       process.stderr.write(
-        `warning: the backup lacks ${counted(history.damaged, 'history message')}, damaged on the server's disk: back up another server (-rp)\n`,
+        `warning: the backup lacks ${counted(history.damaged, 'history message')}, damaged on the server's disk: back up another server (--server)\n`,
       )
   } catch (error) {
     await rm(draft, { force: true })
     throw CliFailure.failed(
       `no backup was written to ${file}: ${whyNot(error)}`,
       isClosedByServer(error)
-        ? 'the server may have stopped, or aborted the backup because its disk is nearly full: check its log, then run it again or use another server (-rp)'
-        : 'run it again, or use another server (-rp) if this one is down',
+        ? 'the server may have stopped, or aborted the backup because its disk is nearly full: check its log, then run it again or use another server (--server)'
+        : 'run it again, or use another server (--server) if this one is down',
       error,
     )
   }

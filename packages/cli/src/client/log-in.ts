@@ -3,6 +3,7 @@ import { connect, NotConnected, register, type ClientTls, type Connection } from
 import { keepAllPayloads } from '@jwp/client/internal'
 import { anonymous, visibleText, type Endpoint } from '@jwp/protocol'
 import { randomBytes } from 'node:crypto'
+import { isIPv6 } from 'node:net'
 import { CliFailure } from '../failure/cli-failure.js'
 import { explainLogin } from './explain-login.js'
 import { reachServer } from './reach-server.js'
@@ -36,16 +37,16 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
   const { server, tls } = settings
   const username = settings.username === anonymous ? undefined : settings.username
   await reachServer(server, tls)
-  const address = { host: server.hostname, port: server.port }
+  const servers = seedsOf(server, tls)
   const hasCertificate = tls?.cert !== undefined
   const isNew = username !== undefined && (settings.secret ?? settings.token) === undefined && !hasCertificate
-  const newSecret = isNew ? randomBytes(12).toString('base64url') : undefined
+  const newSecret = isNew ? randomBytes(16).toString('base64url') : undefined
   try {
-    if (newSecret !== undefined) await registerWith(newSecret, username!, address, tls)
+    if (newSecret !== undefined) await registerWith(newSecret, username!, servers, tls)
     return await connect({
       presence: settings.presence,
       broadcasts: settings.broadcasts,
-      servers: [address],
+      servers,
       username,
       secret: settings.secret ?? newSecret,
       token: settings.token,
@@ -60,13 +61,21 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
   }
 }
 
+type Seed = string | { readonly host: string; readonly port: number }
+
+/** Port 443 is usually that of an HTTP proxy, which passes on only WebSockets. */
+function seedsOf({ hostname: host, port }: Endpoint, tls: ClientTls | undefined): Seed[] {
+  const isHttps = port === 443 && tls !== undefined
+  return [{ host, port }, ...(isHttps ? [`wss://${isIPv6(host) ? `[${host}]` : host}/`] : [])]
+}
+
 /** Registers a user and prints the password once, on stderr, to keep it out of redirected messages. */
 async function registerWith(
   secret: string,
   username: string,
-  server: { host: string; port: number },
+  servers: readonly Seed[],
   tls: ClientTls | undefined,
 ): Promise<void> {
-  await register({ servers: [server], username, secret, tls })
+  await register({ servers, username, secret, tls })
   process.stderr.write(`registered ${visibleText(username)} with the secret ${secret}\n`)
 }

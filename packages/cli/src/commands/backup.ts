@@ -1,4 +1,4 @@
-import { toggle } from '@jwp/protocol/options'
+import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
 import { operatorOptions } from '../options/operator-options.js'
@@ -15,6 +15,12 @@ export default operatorCommand({
   args: { file: argument({ required: true, description: 'The file to write' }) },
   options: {
     port: { ...operatorOptions.port, help: 'Port of any server in the cluster' },
+    server: {
+      flag: 'server',
+      kind: text('<name>'),
+      otherwise: 'the one that answers',
+      help: 'Back up this server',
+    },
     allowStale: {
       flag: 'allow-stale',
       kind: toggle,

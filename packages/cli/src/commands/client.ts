@@ -17,6 +17,7 @@ export default defineCommand({
     'Show users going online and offline': 'jwp client -rp 3781 --presence',
     'Print all broadcasts': 'jwp client -rp 3781 --listen </dev/null | jq .activity',
   },
+  context: 'client',
   options: {
     ...portOption,
     ...loginOptions,

@@ -15,6 +15,7 @@ export default defineCommand({
     'Print it with its cursor, user and time': 'jwp get lamp/kitchen --json',
   },
   args: { topic: argument({ required: true, description: 'Topic to read, such as lamp/kitchen' }) },
+  context: 'client',
   options: {
     ...portOption,
     ...loginOptions,

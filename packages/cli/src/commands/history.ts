@@ -19,6 +19,7 @@ export default defineCommand({
   /** Accept any number of filter arguments. */
   strict: false,
   args: { filter: argument({ required: true, description: 'Topic filter, such as chat/#, or $broadcast' }) },
+  context: 'client',
   options: {
     ...portOption,
     ...loginOptions,

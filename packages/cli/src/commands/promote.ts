@@ -4,14 +4,14 @@ import { toggle } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
-import { namedServer } from '../options/named-server.js'
+import { namesServer } from '../options/named-server.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { print, printJson } from '../terminal/print.js'
 
 export default operatorCommand({
   summary: 'Make a server the root of a strict cluster that cannot elect one.',
   description:
-    'For when all members are lost, or the record at the clock is. The server begins a new term with its own log, so committed\nmessages that it lacks may be lost. Stop the servers that cannot be reached, then promote the one with the longest log.\n\nIdentify the server by name, host:port or local port. The operator token of a local server is found automatically. For a\nremote server, pass --operator-token and use TLS.\n\nExit codes: 0 promoted; 1 not promoted; 2 usage; 4 wrong token; 5 server unreachable.',
+    'For when all members are lost, or the record at the clock is. The server begins a new term with its own log, so committed\nmessages that it lacks may be lost. Stop the servers that cannot be reached, then promote the one with the longest log.\n\nIdentify the server by name, host, host:port or local port. The operator token of a local server is found automatically. For a\nremote server, pass --operator-token and use TLS.\n\nExit codes: 0 promoted; 1 not promoted; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'promote <server> --accept-loss [flags]',
   examples: { 'Continue with the log of beta': 'jwp promote beta --accept-loss' },
   args: { server: argument({ description: 'Server name, host:port or local port' }) },
@@ -20,7 +20,7 @@ export default operatorCommand({
     port: {
       ...operatorOptions.port,
       otherwise: 'the argument names the server',
-      help: 'Port of the server to promote',
+      help: 'Port of any server; without the argument, that server is promoted',
     },
     json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
   },
@@ -28,11 +28,11 @@ export default operatorCommand({
     const { askAsOperator } = await import('../access/ask-as-operator.js')
     const { findServer } = await import('../access/find-server.js')
     const { operatorAnswer } = await import('../access/operator-answer.js')
-    const server = namedServer(settings.server, settings)
-    if (server === undefined) throw CliFailure.usage('name the server to promote', 'jwp tree')
+    if (!namesServer(settings.server, settings))
+      throw CliFailure.usage('name the server to promote', 'jwp tree')
     if (!settings.acceptLoss)
       throw CliFailure.usage('a promotion may lose committed messages', 'jwp doctor, then add --accept-loss')
-    const response = await askAsOperator(await findServer({ ...settings, server }), '/promote', {
+    const response = await askAsOperator(await findServer(settings), '/promote', {
       acceptLoss: true,
     })
     const answer = operatorAnswer(response, 'jwp promote', 'jwp doctor') as Partial<StrictStatus> & {

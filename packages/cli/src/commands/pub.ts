@@ -24,6 +24,7 @@ export default defineCommand({
     topic: argument({ required: true, description: 'Topic to publish to, such as team/red' }),
     activity: argument({ description: 'A JSON object or text; - reads standard input' }),
   },
+  context: 'client',
   options: {
     ...portOption,
     ...loginOptions,

@@ -26,6 +26,7 @@ export default defineCommand({
   args: {
     filter: argument({ required: true, description: 'Topic filter, such as team/red or team/#' }),
   },
+  context: 'client',
   options: {
     ...portOption,
     ...loginOptions,
@@ -88,6 +89,7 @@ export default defineCommand({
         throw CliFailure.usage(`--group: ${whyNot}`, `jwp sub 'jobs/#' --group mailer`)
     }
     const from = last !== undefined ? { last } : time !== undefined ? { time } : undefined
+    if (forget) (await import('../context/active-context.js')).announceContext()
     const { loginFromFlags } = await import('../client/login-from-flags.js')
     const { runSub } = await import('../client/run-sub.js')
     await runSub({

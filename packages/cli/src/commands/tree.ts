@@ -2,15 +2,14 @@ import { argument } from '../flags/argument.js'
 import { defineCommand } from '../flags/define-command.js'
 import { namedServer } from '../options/named-server.js'
 import { treeOptions } from '../options/tree-options.js'
-import { readCredentials } from '../options/operator-options.js'
+import { operatorTlsOptions, readCredentials } from '../options/operator-options.js'
 import { flagsFrom } from '../flags/flags-from.js'
-import { tlsOptions } from '../options/tls-options.js'
 
 export default defineCommand({
   summary: "Show the cluster topology and each server's status.",
   description:
-    "Queries one server and discovers the rest from it. Without an address, it finds local servers in the runtime folder.\nFor a remote server, pass its secret (-ms) with -s; the other servers' secrets are discovered automatically.\n\nExit codes: 0 done; 2 usage; 4 wrong secret; 5 no server found.",
-  usage: 'tree [<host:port> | [-rh <host>] -rp <port>] [-s <secret>] [--watch] [--json]',
+    "Queries one server and discovers the rest from it. Without an address, it finds local servers in the runtime folder.\nFor a remote cluster, pass the operator token, which works through any one server or a load balancer. With a server's secret\n(-s) instead, the command connects to each server.\n\nExit codes: 0 done; 2 usage; 4 wrong secret; 5 no server found.",
+  usage: 'tree [<host:port> | [-rh <host>] -rp <port>] [--watch] [--json] [flags]',
   examples: {
     'Show the local cluster': 'jwp tree',
     'Watch for changes': 'jwp tree --watch',
@@ -21,7 +20,8 @@ export default defineCommand({
     address: argument({ description: 'Any server of the cluster: host:port or a local port' }),
   },
   options: treeOptions,
-  flags: flagsFrom(tlsOptions),
+  flags: flagsFrom(operatorTlsOptions),
+  context: 'operator',
   async run(settings, { flags }) {
     const { runTree } = await import('../tree/run-tree.js')
     await runTree({

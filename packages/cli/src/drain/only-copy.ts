@@ -1,7 +1,7 @@
 /** Whether a server holds the only copy of pending messages, because all others have dropped theirs. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { allTargets, type NamedTarget } from '../access/all-targets.js'
 import { askAsOperator, type OperatorTarget } from '../access/ask-as-operator.js'
+import { ClusterServers } from '../access/cluster-servers.js'
 import type { NamedServer } from '../access/find-server.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -28,10 +28,9 @@ export async function onlyCopyAt(
 ): Promise<string | undefined> {
   const signal = AbortSignal.timeout(askWithinMs)
   try {
-    const others = (await allTargets(target, { ...target, token, tls }, signal)).filter(
-      (it) => it.name !== name,
-    )
-    const theirs = await Promise.all(others.map((other) => lackingAt(other.place, signal)))
+    const { servers } = await new ClusterServers({ ...target, token, tls }, '').list(signal)
+    const others = servers.filter(({ status }) => status.name !== name)
+    const theirs = await Promise.all(others.map((other) => lackingAt(other.target, signal)))
     for (let look = 1; ; look++) {
       const own = await lackingAt(target, signal)
       const only = [...(theirs[0]?.keys() ?? [])].find((topic) =>
@@ -46,8 +45,7 @@ export async function onlyCopyAt(
   }
 }
 
-async function lackingAt(target: NamedTarget['place'], signal: AbortSignal): Promise<Lacking> {
-  if (target instanceof CliFailure) throw target
+async function lackingAt(target: OperatorTarget, signal: AbortSignal): Promise<Lacking> {
   const response = await askAsOperator(target, '/drain?lacking', undefined, { signal })
   return new Map(operatorAnswer(response, 'GET /drain')['lacking'] as [string, number][] | undefined)
 }

@@ -81,7 +81,7 @@ async function untilDrained(
   if (!now.isDone)
     throw CliFailure.failed(
       `${now.server} is not drained yet: ${describeProgress(now)}`,
-      `draining continues; check with jwp drain ${settings.server}, or cancel with --undo`,
+      `draining continues; check with jwp drain ${settings.server ?? now.server}, or cancel with --undo`,
     )
   return now
 }
@@ -110,7 +110,8 @@ async function untilGone(target: OperatorTarget, server: string): Promise<void> 
   const untilMs = performance.now() + endsWithinMs
   for (;;) {
     const isThere = await askAsOperator(target, '/drain', undefined).then(
-      () => true,
+      // A relaying server answers 404 or 502 for one that has gone.
+      ({ code }) => code !== 404 && code !== 502,
       ({ cause }: Error) => cause instanceof ResponseTimeout,
     )
     if (!isThere) return

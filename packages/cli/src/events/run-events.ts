@@ -1,12 +1,11 @@
 /** `jwp events`: prints the servers' recent events, and optionally follows new ones. */
 import { setMaxListeners } from 'node:events'
 import { visibleJson, visibleText } from '@jwp/protocol'
-import { allTargets } from '../access/all-targets.js'
 import { operatorTarget, type TargetOptions, type OperatorTarget } from '../access/ask-as-operator.js'
+import { ClusterServers } from '../access/cluster-servers.js'
 import { findServer } from '../access/find-server.js'
 import { readJsonLines } from '../access/json-lines.js'
 import { isRefusal, operatorStream } from '../access/operator-answer.js'
-import { CliFailure } from '../failure/cli-failure.js'
 import { endRequests } from '../run/end-request.js'
 import { EventDeduplicator, type EventLine } from './event-line.js'
 
@@ -28,26 +27,41 @@ export async function runEvents(settings: EventsSettings): Promise<void> {
   const printEvent = (event: EventLine): void => {
     process.stdout.write(`${isJson ? visibleJson(JSON.stringify(event)) : formatEvent(event)}\n`)
   }
-  const targets = await targetsOf(settings)
+  const findTargets = await targetFinder(settings)
+  const targets = await findTargets()
   const recent = await lastOfAll(targets, settings.last)
   const deduplicator = new EventDeduplicator()
   const all = recent.sort((a, b) => Date.parse(a.timestamp) - Date.parse(b.timestamp))
   for (const event of all) deduplicator.isNew(event)
   for (const event of all.slice(Math.max(0, all.length - settings.last))) printEvent(event)
   if (!settings.follow) return
-  await follow(settings, targets, (event) => {
+  await follow(findTargets, targets, (event) => {
     if (deduplicator.isNew(event)) printEvent(event)
   })
 }
 
 /** @throws CliFailure */
-async function targetsOf(settings: EventsSettings): Promise<OperatorTarget[]> {
-  if (settings.server !== undefined) return [await findServer({ ...settings, server: settings.server })]
-  const named = await allTargets(operatorTarget(settings, elsewhere), settings)
-  const targets = named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
-  const others = named.filter(({ place }) => place instanceof CliFailure).map(({ name }) => visibleText(name))
-  if (others.length > 0) process.stderr.write(`skipped (operator token unknown): ${others.join(', ')}\n`)
-  return targets
+type FindTargets = (signal?: AbortSignal) => Promise<readonly OperatorTarget[]>
+
+/** @throws CliFailure */
+async function targetFinder(settings: EventsSettings): Promise<FindTargets> {
+  if (settings.server === undefined) {
+    const cluster = new ClusterServers(settings, elsewhere)
+    return async (signal) => {
+      const { servers, silent } = await cluster.list(signal)
+      // Only the first call has no signal.
+      if (signal === undefined)
+        for (const { endpoint, reason } of silent)
+          warnUnreadable(`${endpoint.hostname}:${endpoint.port}`, reason)
+      return servers.map(({ target }) => target)
+    }
+  }
+  const target = await findServer(settings)
+  // Look the token up again, because a server without a configured token generates a new one at each start.
+  return () =>
+    Promise.resolve().then(() => [
+      { ...target, ...operatorTarget({ ...target, token: settings.token }, elsewhere) },
+    ])
 }
 
 /**
@@ -64,7 +78,7 @@ async function lastOfAll(targets: readonly OperatorTarget[], last: number): Prom
   await Promise.all(targets.map(ask))
   for (const [key, failure] of failures) {
     if (failures.size === targets.length) throw failure
-    warnUnreadable(key, failure)
+    warnUnreadable(key, failure.message)
   }
   return events
 }
@@ -90,7 +104,7 @@ async function readEvents(
  * @throws CliFailure once every server refuses the token
  */
 async function follow(
-  settings: EventsSettings,
+  findTargets: FindTargets,
   targets: readonly OperatorTarget[],
   onEvent: (event: EventLine) => void,
 ): Promise<void> {
@@ -112,47 +126,23 @@ async function follow(
       if (!isRefusal(failure) || refusing.has(key)) return
       refusing.add(key)
       if (known.every((each) => refusing.has(keyOf(each)))) requests.end(failure)
-      else warnUnreadable(key, failure)
+      else warnUnreadable(key, failure.message)
     })
     followed.delete(key)
   }
   while (!signal.aborted) {
     for (const place of known) if (!followed.has(keyOf(place))) void followOne(place)
     await requests.pause(lookEveryMs)
-    known = known.map((place) => withCurrentToken(place, settings))
-    if (settings.server === undefined && !signal.aborted)
-      known = await refreshTargets(settings, known, signal)
+    if (!signal.aborted) known = await findTargets(signal).catch(() => known)
   }
   requests.ignore()
   if (isRefusal(signal.reason)) throw signal.reason
 }
 
-/** Looks the token up again, because a server without a configured token generates a new one at each start. */
-function withCurrentToken(place: OperatorTarget, { token }: TargetOptions): OperatorTarget {
-  try {
-    return operatorTarget({ ...place, token }, elsewhere)
-  } catch {
-    return place
-  }
-}
+const keyOf = ({ host, port, relayTo }: OperatorTarget): string => relayTo ?? `${host}:${port}`
 
-/** Refreshes the server list from the first server that answers. Keeps the old list if none does. */
-async function refreshTargets(
-  settings: EventsSettings,
-  before: readonly OperatorTarget[],
-  signal: AbortSignal,
-): Promise<readonly OperatorTarget[]> {
-  for (const place of before) {
-    const named = await allTargets(place, settings, signal).catch(() => undefined)
-    if (named !== undefined) return named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
-  }
-  return before
-}
-
-const keyOf = ({ host, port }: OperatorTarget): string => `${host}:${port}`
-
-function warnUnreadable(key: string, { message }: Error): void {
-  process.stderr.write(`${visibleText(`cannot read events from ${key}: ${message}`)}\n`)
+function warnUnreadable(key: string, reason: string): void {
+  process.stderr.write(`${visibleText(`cannot read events from ${key}: ${reason}`)}\n`)
 }
 
 const formatEvent = ({ timestamp, server, message }: EventLine): string =>

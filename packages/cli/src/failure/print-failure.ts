@@ -1,14 +1,22 @@
 /** Prints an error and its advice to stderr, with a stack trace only if JWP_DEBUG is set. */
 import { visibleLines, visibleText } from '@jwp/protocol'
+import { activeContext } from '../context/active-context.js'
 import { paletteFor } from '../terminal/palette.js'
 import { notifySupervisor } from '../run/supervision.js'
 import type { CliFailure } from './cli-failure.js'
+import { exitCodes } from './exit-codes.js'
 
 export function printFailure(failure: CliFailure): void {
   const palette = paletteFor(process.stderr, process.env)
   process.stderr.write(`${palette('red', 'error:')} ${visibleText(failure.message)}\n`)
   if (failure.advice !== undefined)
     process.stderr.write(`${palette('cyan', 'try:')} ${visibleText(failure.advice)}\n`)
+  const context = activeContext()
+  if (
+    context !== undefined &&
+    (failure.exitCode === exitCodes.unreachable || failure.exitCode === exitCodes.refused)
+  )
+    process.stderr.write(`note: the context is ${visibleText(context)}; see "jwp context list"\n`)
   if (process.env['JWP_DEBUG']) process.stderr.write(visibleLines(`${stackOf(failure)}\n`))
   notifySupervisor({
     type: 'failed',

@@ -3,8 +3,12 @@ import type { Options, Settings } from '@jwp/protocol/options'
 import type { Command } from '@oclif/core/command'
 import type { InferredArgs } from '@oclif/core/interfaces'
 import type { OperatorClient } from '../access/operator-answer.js'
-import { operatorOptions, readCredentials, type Credentials } from '../options/operator-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import {
+  operatorOptions,
+  operatorTlsOptions,
+  readCredentials,
+  type Credentials,
+} from '../options/operator-options.js'
 import { defineCommand, type CommandSyntax } from './define-command.js'
 import { flagsFrom } from './flags-from.js'
 
@@ -30,7 +34,8 @@ export function operatorCommand<const Defined extends Options, Args = unknown>(
   return defineCommand({
     ...definition,
     options,
-    flags: flagsFrom(tlsOptions),
+    flags: flagsFrom(operatorTlsOptions),
+    context: 'operator',
     async run(given, { flags }) {
       const { OperatorClient } = await import('../access/operator-answer.js')
       const settings = { ...given, ...(await readCredentials(options, flags)) }

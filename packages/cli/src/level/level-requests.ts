@@ -1,10 +1,10 @@
 /** The requests of `jwp level`. */
-import { asServer } from '@jwp/lines'
 import { newestLevel } from '@jwp/protocol'
 import { StatusLines, walkNetwork, type LevelAnswer } from '@jwp/server'
 import { serverVersions } from '@jwp/server/internal'
 import { findLocalServer } from '../access/ask-as-operator.js'
 import { RequestRejected, type OperatorClient } from '../access/operator-answer.js'
+import { dialTlsOf } from '../secrets/operator-tls.js'
 
 /**
  * Reads the cluster's feature level and its servers' versions. A server below level 6 does not list the versions. If
@@ -16,7 +16,7 @@ export async function readLevel(server: OperatorClient): Promise<LevelAnswer> {
   const { host, port, tls } = server.place
   const secret = findLocalServer(host, port)?.secret
   if (answer.servers !== undefined || secret === undefined) return answer
-  const lines = new StatusLines(tls && asServer(tls))
+  const lines = new StatusLines(tls && dialTlsOf(tls))
   const view = await walkNetwork([{ host, port, secret }], lines.ask).finally(() => lines.close())
   if (view.servers.length === 0) return answer
   return { ...answer, newest: newestLevel, ...serverVersions(view, newestLevel, answer.behind) }

@@ -1,9 +1,9 @@
 /** What the commands that query or change a running cluster share: the server, the credentials and TLS. */
-import type { TlsIdentity } from '@jwp/lines'
-import { defineOptions, secretText, text, type Option, type Options } from '@jwp/protocol/options'
+import { defineOptions, secretText, text, toggle, type Option, type Options } from '@jwp/protocol/options'
 import { remoteOptions } from '@jwp/server/options'
 import { settingsOf, type FlagValues } from '../flags/flags-from.js'
 import type { SecretOption } from '../secrets/given-secret.js'
+import type { OperatorTls } from '../secrets/operator-tls.js'
 import { tlsOptions } from './tls-options.js'
 
 export const operatorOptions = defineOptions({
@@ -14,7 +14,7 @@ export const operatorOptions = defineOptions({
     otherwise: 'the first local server in the runtime folder',
     help: 'Port of any server; changes apply cluster-wide',
   },
-  host: { ...remoteOptions.host, help: 'Host of that server' },
+  host: { ...remoteOptions.host, help: 'Host of that server, or of a load balancer' },
   operatorToken: {
     flag: 'operator-token',
     kind: secretText('<token>'),
@@ -32,9 +32,23 @@ export const operatorOptions = defineOptions({
   },
 })
 
+const { cert, key, ca } = tlsOptions
+
+export const operatorTlsOptions = defineOptions({
+  isOn: { flag: 'tls', kind: toggle, group: ca.group, help: "Connect with TLS, trusting the system's CAs" },
+  ca: { ...ca, needs: [], help: 'Connect with TLS, trusting this CA certificate (PEM)' },
+  cert: {
+    ...cert,
+    otherwise: 'none',
+    needs: ['tls-key'],
+    help: 'Certificate of the cluster (PEM); with it and --tls-ca, the host name is not verified',
+  },
+  key: { ...key, needs: ['tls-cert'] },
+})
+
 export interface Credentials {
   readonly token: string | undefined
-  readonly tls: TlsIdentity | undefined
+  readonly tls: OperatorTls | undefined
 }
 
 /**
@@ -43,13 +57,13 @@ export interface Credentials {
  */
 export async function readCredentials(
   options: Options,
-  flags: FlagValues<typeof tlsOptions>,
+  flags: FlagValues<typeof operatorTlsOptions>,
 ): Promise<Credentials> {
   const { givenSecret } = await import('../secrets/given-secret.js')
-  const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
+  const { operatorTlsFrom } = await import('../secrets/operator-tls.js')
   const secrets: Record<string, string | undefined> = {}
   for (const [name, option] of Object.entries<Option>(options))
     if (option.file !== undefined) secrets[name] = givenSecret(option as SecretOption, flags)
-  const tls = tlsIdentityFrom(settingsOf(tlsOptions, flags))
+  const tls = operatorTlsFrom(settingsOf(operatorTlsOptions, flags))
   return { ...secrets, token: secrets['operatorToken'], tls }
 }

@@ -1,6 +1,6 @@
 import { defineOptions, toggle, type Options, type Settings } from '@jwp/protocol/options'
 import { remoteOptions } from '@jwp/server/options'
-import type { Credentials } from './operator-options.js'
+import { operatorOptions, type Credentials } from './operator-options.js'
 
 export const treeOptions = defineOptions({
   port: {
@@ -10,7 +10,8 @@ export const treeOptions = defineOptions({
     otherwise: 'the local servers in the runtime folder',
     help: 'Port of the server used to discover the others',
   },
-  host: { ...remoteOptions.host, help: 'Host of that server' },
+  host: { ...remoteOptions.host, help: operatorOptions.host.help },
+  operatorToken: { ...operatorOptions.operatorToken, otherwise: 'the secret is used' },
   secret: {
     flag: remoteOptions.secret.flag,
     singleDash: true,
@@ -31,6 +32,7 @@ export const treeOptions = defineOptions({
 export const doctorOptions = defineOptions({
   port: treeOptions.port,
   host: treeOptions.host,
+  operatorToken: treeOptions.operatorToken,
   secret: treeOptions.secret,
   json: { ...treeOptions.json, help: 'Print the findings as one JSON object' },
 })

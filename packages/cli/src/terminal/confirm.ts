@@ -1,9 +1,13 @@
 import { visibleText } from '@jwp/protocol'
+import { activeContext } from '../context/active-context.js'
 
 /** Asks on stderr. Anything but a yes, including the end of the input, is a no. */
 export async function isConfirmed(question: string): Promise<boolean> {
   const { createInterface } = await import('node:readline')
-  process.stderr.write(`${visibleText(question)} [y/N] `)
+  const context = activeContext()
+  const asked =
+    context === undefined ? question : question.replace(/\??$/, () => ` in the context ${context}?`)
+  process.stderr.write(`${visibleText(asked)} [y/N] `)
   const lines = createInterface({ input: process.stdin })
   try {
     for await (const line of lines) return /^y(es)?$/i.test(line.trim())

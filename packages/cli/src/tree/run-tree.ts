@@ -1,13 +1,11 @@
 /** `jwp tree`: prints the cluster's topology once, or continuously with `--watch`. */
 import { visibleJson } from '@jwp/protocol'
-import { asServer } from '@jwp/lines'
+import type { NetworkView } from '@jwp/server'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { paletteFor } from '../terminal/palette.js'
 import { drawCluster } from './draw-cluster.js'
-import { failureOf } from './failure-of.js'
-import { type NetworkView, StatusLines, walkNetwork, type AskStatus, type WalkResult } from '@jwp/server'
-import { startingPoints } from './starting-points.js'
+import { openClusterView, type ClusterView } from './cluster-view.js'
 import { printDrawn } from '../terminal/print.js'
 import type { treeOptions, WalkSettings } from '../options/tree-options.js'
 
@@ -17,26 +15,21 @@ const watchEveryMs = 250
 
 /** @throws CliFailure when no server can be asked (when watching: at the start only). */
 export async function runTree(settings: TreeSettings): Promise<void> {
-  const lines = new StatusLines(settings.tls && asServer(settings.tls))
+  const cluster = await openClusterView(settings)
   try {
-    const first = await walkNetwork(startingPoints(settings), lines.ask)
-    if (first.servers.length === 0) throw failureOf(first.failures[0])
-    if (settings.watch) await watch(first, settings, lines.ask)
-    else printDrawn(linesOf(first, settings))
+    if (settings.watch) await watch(cluster, settings)
+    else printDrawn(linesOf(cluster.first, settings))
   } finally {
-    lines.close()
+    cluster.close()
   }
 }
 
-async function watch(first: WalkResult, settings: TreeSettings, ask: AskStatus): Promise<void> {
+async function watch({ first, next }: ClusterView, settings: TreeSettings): Promise<void> {
   const requests = endRequests()
   const region = await openLiveRegion(process.stdout)
   const isRedrawn = region.isLive && !settings.json
   let shown = ''
-  let start = first.answered
-  for (let view = first; !requests.signal.aborted; view = await walkNetwork(start, ask)) {
-    // Start the next walk from all servers that answered, because the original one may die.
-    if (view.answered.length > 0) start = view.answered
+  for (let view = first; !requests.signal.aborted; view = await next()) {
     const lines = linesOf(view, settings)
     const text = lines.join('\n')
     if (isRedrawn) region.show(lines)

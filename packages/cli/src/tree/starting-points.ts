@@ -29,9 +29,9 @@ function namedServer(address: string, secret: string | undefined): StatusTarget 
     throw new CliFailure(
       isLoopbackHost(hostname)
         ? `no server of this user is running at ${hostname}:${port}`
-        : 'a remote server requires its secret',
+        : 'a remote server requires its secret or the operator token',
       {
-        advice: `${isLoopbackHost(hostname) ? 'wait until it has started; for the server of another user, ' : ''}add -s <secret>, using that server's -ms`,
+        advice: `${isLoopbackHost(hostname) ? 'wait until it has started; for the server of another user, ' : ''}add -s <secret>, using that server's -ms, or --operator-token-file`,
         exitCode: isLoopbackHost(hostname) ? exitCodes.unreachable : exitCodes.refused,
       },
     )
@@ -39,7 +39,8 @@ function namedServer(address: string, secret: string | undefined): StatusTarget 
   return { host: hostname, port, secret: known }
 }
 
-function endpointIn(address: string): { hostname: string; port: number } {
+/** @throws CliFailure */
+export function endpointIn(address: string): { hostname: string; port: number } {
   try {
     return parseEndpoint(address)
   } catch (error) {

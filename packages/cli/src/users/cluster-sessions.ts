@@ -1,7 +1,8 @@
 /** Collects the logged-in clients from every server, because only a client's own server knows its address. */
-import type { ServerId, ServerStatus } from '@jwp/protocol'
-import { walkNetwork, type SilentServer } from '@jwp/server'
-import { askAsOperator, operatorTarget, type TargetOptions } from '../access/ask-as-operator.js'
+import type { ServerStatus } from '@jwp/protocol'
+import type { SilentServer } from '@jwp/server'
+import { askAsOperator, type TargetOptions } from '../access/ask-as-operator.js'
+import { ClusterServers, silentServer, type ListedTarget } from '../access/cluster-servers.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 
 /** A session as its server reports it. */
@@ -29,21 +30,22 @@ export interface ClusterSessions {
 
 /** @throws CliFailure when the first server does not answer */
 export async function clusterSessions(asked: TargetOptions): Promise<ClusterSessions> {
-  const sessions = new Map<ServerId, readonly ClusterSession[]>()
-  const { host, port } = operatorTarget(asked, elsewhere)
-  const { failures, servers, silent } = await walkNetwork([{ host, port, secret: '' }], async (target) => {
-    // Local servers may each have their own token in the keyring. Remote servers must share one.
-    const place = operatorTarget({ ...asked, host: target.host, port: target.port }, elsewhere)
-    const answer = operatorAnswer(await askAsOperator(place, '/users', undefined), 'jwp users', 'jwp tree')
+  const list = await new ClusterServers(asked, elsewhere).list()
+  const sessions: ClusterSession[][] = []
+  const servers: ServerStatus[] = []
+  const silent = [...list.silent]
+  const collect = async ({ target }: ListedTarget): Promise<void> => {
+    const answer = operatorAnswer(await askAsOperator(target, '/users', undefined), 'jwp users', 'jwp tree')
     const { status, sessions: reported } = answer as unknown as SessionsAnswer
-    sessions.set(
-      status.id,
-      reported.map((session) => ({ ...session, server: status.name })),
-    )
-    return status
-  })
-  if (failures.length > 0) throw failures[0]
-  return { sessions: [...sessions.values()].flat().sort(byName), servers, silent }
+    sessions.push(reported.map((session) => ({ ...session, server: status.name })))
+    servers.push(status)
+  }
+  await Promise.all(
+    list.servers.map((server) =>
+      collect(server).catch((failure: unknown) => silent.push(silentServer(server.status, failure))),
+    ),
+  )
+  return { sessions: sessions.flat().sort(byName), servers, silent }
 }
 
 /** Example command for a remote server, shown if there is no local one. */

@@ -29,12 +29,13 @@ const sets = [
       'tls-ca',
       'tls-cert',
       'tls-key',
+      'context',
     ],
   },
   {
     name: 'operator',
     command: 'dashboard',
-    flags: ['rh', 'operator-token', 'operator-token-file', 'tls-cert', 'tls-key', 'tls-ca'],
+    flags: ['rh', 'operator-token', 'operator-token-file', 'tls', 'tls-ca', 'tls-cert', 'tls-key', 'context'],
   },
 ].map(({ name, command, flags }) => ({
   name,

@@ -26,7 +26,7 @@ export interface Running {
 export function startJwp(argv: readonly string[], options: RunOptions = {}): Running {
   const child = spawn(process.execPath, [script, ...argv], {
     stdio: ['pipe', 'pipe', 'pipe'],
-    env: { ...withoutOurs(process.env), NO_COLOR: '1', ...options.environment },
+    env: { ...withoutOurs(process.env), NO_COLOR: '1', JWP_CONTEXT: 'local', ...options.environment },
   })
   let stdout = ''
   let stderr = ''
