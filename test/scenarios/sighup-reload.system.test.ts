@@ -154,5 +154,5 @@ test('operator commands report an expiring certificate, an untrusted CA and miss
   t.regex(await jwp('doctor', short), /the certificate of \S+ expires within 3 days/)
   t.regex(await jwp('users', short), /no users online/)
   t.regex(await jwp('users', another.issue()), /signed by no CA that this side trusts/)
-  t.regex(await jwp('users'), /requires TLS\ntry: pass --tls-cert/)
+  t.regex(await jwp('users'), /requires TLS\ntry: pass .* --tls-ca/)
 })
