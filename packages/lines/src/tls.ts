@@ -51,11 +51,17 @@ export function asClient({ ca, cert, key }: ClientTls): DialTls {
 /** Warn this long before a certificate expires: two weeks. */
 const expiryWarningMs = 14 * 86_400_000
 
-/** A warning if the certificate has expired or expires soon, otherwise undefined. */
+/** The extended key usage that a certificate needs on outgoing connections. */
+const clientAuth = '1.3.6.1.5.5.7.3.2'
+
+/** A warning if the certificate has expired, cannot be used for links or expires soon, otherwise undefined. */
 export function certificateWarning({ cert }: TlsIdentity, unixMs: number): string | undefined {
-  const { validTo } = new X509Certificate(cert)
+  const { validTo, keyUsage } = new X509Certificate(cert)
   const leftMs = Date.parse(validTo) - unixMs
   if (leftMs <= 0) return `the local certificate has expired (${validTo}): servers and clients will reject it`
+  // Node's `keyUsage` is the extended key usage, and is undefined if the certificate does not restrict it.
+  if ((keyUsage as string[] | undefined)?.includes(clientAuth) === false)
+    return "the local certificate does not allow clientAuth, so servers and clocks will reject its links: pass a public CA's certificate as --public-cert, and a private CA's as --tls-cert"
   return leftMs < expiryWarningMs ? `the local certificate expires soon (${validTo})` : undefined
 }
 

@@ -3,15 +3,16 @@
  * by what their address and ClientHello suggest. Lanes take turns, and so do the addresses within a lane: a storm of
  * clients does not delay links and health checks, and a peer that lies about its protocol gains only a lane's share.
  */
+import { offers } from './client-hello.js'
 
-/** The ALPN name with which a link announces itself. Servers do not select it, and older releases ignore it. */
+/**
+ * The ALPN name with which a link or an operator's command announces itself. Servers do not select it, and older
+ * releases ignore it.
+ */
 export const linkProtocol = 'jwp-link'
 
 /** `known`: a link or a health check has come from this address before. */
 export type Lane = 'link' | 'known' | 'http' | 'other'
-
-const offers = (hello: Buffer, protocol: string): boolean =>
-  hello.includes(String.fromCharCode(protocol.length) + protocol, 0, 'latin1')
 
 export function laneOf(hello: Buffer, isKnownAddress: boolean): Lane {
   if (offers(hello, linkProtocol)) return 'link'

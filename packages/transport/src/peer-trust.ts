@@ -122,6 +122,8 @@ function verificationErrorOf(socket: TLSSocket, unknownCa: string): string | und
         : 'your certificate has expired'
     case 'CERT_NOT_YET_VALID':
       return 'your certificate is not valid yet'
+    case 'INVALID_PURPOSE':
+      return 'your certificate is invalid (INVALID_PURPOSE): it must allow clientAuth, which those of public CAs do not'
     default:
       return `your certificate is invalid (${String(socket.authorizationError)})`
   }

@@ -7,6 +7,7 @@ import { awaitFirstBytes } from './await-first-bytes.js'
 import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
 import type { PortAdmission } from './port-admission.js'
 import { isProxyHeader } from './proxy-header.js'
+import type { PublicIdentity } from './public-certificate.js'
 import { ignoreError, refuseTls } from './refuse-socket.js'
 import { headerWithinMs, takeProxyHeader } from './take-proxy-header.js'
 import { TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
@@ -14,6 +15,8 @@ import { TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
 export interface ProtocolDetectionNeeds {
   readonly tls?: TlsIdentity | undefined
   readonly clientCa?: readonly X509Certificate[] | undefined
+  readonly publicTls?: PublicIdentity | undefined
+  readonly secondPort?: number | undefined
   readonly plainMqttPort?: number | undefined
   readonly onFailedHandshake: (address: string, info: string) => void
   readonly handshakes?: HandshakeLimits | undefined
@@ -44,10 +47,10 @@ export class ProtocolDetection {
     this.tls =
       needs.tls &&
       new TlsHandshakes(
-        needs.tls,
+        { tls: needs.tls, clientCa: needs.clientCa, publicTls: needs.publicTls },
         { onSecure, onFull, onFailed: needs.onFailedHandshake, soon: needs.afterAccepting },
         needs.handshakes,
-        needs.clientCa,
+        needs.secondPort,
       )
   }
 

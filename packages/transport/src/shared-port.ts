@@ -32,6 +32,7 @@ import type { Link, LinkLimits } from './link.js'
 import { defaultLinkLimits } from './net-link.js'
 import { PortAdmission } from './port-admission.js'
 import { ProtocolDetection } from './protocol-detection.js'
+import type { PublicIdentity } from './public-certificate.js'
 import { ignoreError, refuseSocket } from './refuse-socket.js'
 import type { HandshakeLimits } from './tls-handshakes.js'
 import { SharedTextFrame } from './web-socket-frame.js'
@@ -116,6 +117,8 @@ export interface SharedPortOptions {
    * server link.
    */
   readonly clientCa?: readonly X509Certificate[] | undefined
+  /** With `tls`: the certificate for clients that ask for one of its names. It admits nobody. */
+  readonly publicTls?: PublicIdentity | undefined
   /** Limits on TLS handshakes (default: `defaultHandshakeLimits`). */
   readonly handshakes?: HandshakeLimits | undefined
 }
@@ -254,9 +257,12 @@ export class SharedPort {
     return undefined
   }
 
-  /** Replaces the TLS identity for new connections. Has no effect on a port without TLS. */
-  renewTls(identity: TlsIdentity, clientCa = this.#options.clientCa): void {
-    this.#detection.tls?.renew(identity, clientCa)
+  /**
+   * Replaces the TLS identity for new connections. Has no effect on a port without TLS.
+   * @param publicTls if absent, everyone is shown `identity`
+   */
+  renewTls(identity: TlsIdentity, clientCa = this.#options.clientCa, publicTls?: PublicIdentity): void {
+    this.#detection.tls?.renew({ tls: identity, clientCa, publicTls })
   }
 
   /** Changes the admission limits for new connections. */

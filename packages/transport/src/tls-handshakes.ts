@@ -1,7 +1,7 @@
 /**
  * Runs the shared port's TLS handshakes, with limits on their duration and their concurrency, in total and per address.
  */
-import { constants, type X509Certificate } from 'node:crypto'
+import { constants, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls'
@@ -9,6 +9,7 @@ import { copyOrigin, hostOf, nameOf, setCertificate, type TlsIdentity } from '@j
 import { addressGroup } from './address-group.js'
 import { HandshakeQueue, laneOf } from './handshake-queue.js'
 import { PeerTrust } from './peer-trust.js'
+import { isShownPublic, type PublicIdentity } from './public-certificate.js'
 
 export interface HandshakeLimits {
   /** The handshake timeout in milliseconds, counted from this server's first response. */
@@ -44,9 +45,11 @@ interface Waiting {
   readonly socket: Socket
   /** What the per-address limit counts it under. */
   readonly group: string
+  /** Its first TLS record. */
+  readonly hello: Buffer
 }
 
-interface Handshake extends Waiting {
+interface Handshake extends Omit<Waiting, 'hello'> {
   readonly sinceMs: number
 }
 
@@ -61,8 +64,20 @@ export interface TlsHandshakeHandlers {
   soon(call: () => void): void
 }
 
+export interface PortCertificates {
+  readonly tls: TlsIdentity
+  readonly clientCa?: readonly X509Certificate[] | undefined
+  readonly publicTls?: PublicIdentity | undefined
+}
+
+/** Node's TLS servers, one per certificate. They never listen, and verify peers' certificates alike. */
+interface Servers {
+  readonly cluster: Server
+  readonly public: { readonly server: Server; readonly certificate: X509Certificate } | undefined
+}
+
 export class TlsHandshakes {
-  readonly #server: Server
+  readonly #clientPort: number | undefined
   readonly #handlers: TlsHandshakeHandlers
   readonly #limits: HandshakeLimits
   /** Handshakes in progress, by `nameOf`, oldest first. */
@@ -72,26 +87,47 @@ export class TlsHandshakes {
   readonly #waiting = new HandshakeQueue<Waiting>()
   readonly #knownPeers = new Set<string>()
   readonly #healthCheckers = new Set<string>()
-  #trust: PeerTrust
+  #servers: Servers
   #isStartScheduled = false
   #retryTimer: NodeJS.Timeout | undefined
 
+  /** @param clientPort a port that servers never dial */
   constructor(
-    identity: TlsIdentity,
+    certificates: PortCertificates,
     handlers: TlsHandshakeHandlers,
     limits = defaultHandshakeLimits,
-    clientCa?: readonly X509Certificate[],
+    clientPort?: number,
   ) {
-    this.#trust = new PeerTrust(identity, clientCa)
     this.#handlers = handlers
     this.#limits = limits
-    this.#server = createServer(
+    this.#clientPort = clientPort
+    this.#servers = this.#serversFor(certificates)
+  }
+
+  /** Replaces the certificates for new handshakes. Open connections are not affected. */
+  renew(certificates: PortCertificates): void {
+    this.#servers = this.#serversFor(certificates)
+  }
+
+  #serversFor({ tls, clientCa, publicTls }: PortCertificates): Servers {
+    const trust = new PeerTrust(tls, clientCa)
+    return {
+      cluster: this.#serverFor(tls, trust),
+      public: publicTls && {
+        server: this.#serverFor(publicTls, trust),
+        certificate: new X509Certificate(publicTls.cert),
+      },
+    }
+  }
+
+  #serverFor(identity: PublicIdentity, trust: PeerTrust): Server {
+    const server = createServer(
       {
-        ...contextOptions(identity, this.#trust),
+        ...contextOptions(identity, trust),
         // Request a certificate without requiring it: only links need one, and the protocol is not known yet.
         requestCert: true,
         rejectUnauthorized: false,
-        handshakeTimeout: limits.limitMs,
+        handshakeTimeout: this.#limits.limitMs,
       },
       (socket) => {
         const name = nameOf(socket)
@@ -100,24 +136,18 @@ export class TlsHandshakes {
         if (handshake === undefined) return void socket.destroy()
         copyOrigin(handshake.socket, socket)
         this.#ended(name)
-        const { flaw, certificate } = this.#trust.classify(socket)
+        const { flaw, certificate } = trust.classify(socket)
         setCertificate(socket, certificate)
-        handlers.onSecure(socket, flaw)
+        this.#handlers.onSecure(socket, flaw)
       },
     )
     // Destroying the TLS socket closes the underlying one, which frees its handshake slot.
-    this.#server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, socket) => {
+    return server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, socket) => {
       const address = hostOf(this.#inProgress.get(nameOf(socket))?.socket ?? socket)
-      if (code.startsWith('ERR_SSL_')) handlers.onFailed?.(address, `the TLS handshake failed (${code})`)
+      if (code.startsWith('ERR_SSL_'))
+        this.#handlers.onFailed?.(address, `the TLS handshake failed (${code})`)
       socket.destroy()
     })
-  }
-
-  /** Replaces the certificates for new handshakes. Open connections are not affected. */
-  renew(identity: TlsIdentity, clientCa?: readonly X509Certificate[]): void {
-    const trust = new PeerTrust(identity, clientCa)
-    this.#server.setSecureContext(contextOptions(identity, trust))
-    this.#trust = trust
   }
 
   /**
@@ -130,7 +160,7 @@ export class TlsHandshakes {
     if (socket.destroyed) return
     const address = addressGroup(hostOf(socket))
     const lane = laneOf(hello, this.#knownPeers.has(address) || this.#healthCheckers.has(address))
-    const waiting = { socket, group: isTrusted ? nameOf(socket) : address }
+    const waiting = { socket, hello, group: isTrusted ? nameOf(socket) : address }
     this.#waiting.add(lane, address, waiting)
     socket.once('close', () => {
       this.#waiting.remove(lane, address, waiting)
@@ -161,7 +191,7 @@ export class TlsHandshakes {
   #startWaiting(): void {
     const untilMs = performance.now() + beginForMs
     for (let next; (next = this.#waiting.take(({ group }) => this.#findSlot(group)));) {
-      this.#begin(next.socket, next.group)
+      this.#begin(next)
       if (performance.now() >= untilMs) return this.#startWaitingSoon()
     }
     if (this.#waiting.isEmpty) return
@@ -209,14 +239,17 @@ export class TlsHandshakes {
     return false
   }
 
-  #begin(socket: Socket, group: string): void {
+  #begin({ socket, group, hello }: Waiting): void {
     const name = nameOf(socket)
     this.#inProgress.set(name, { socket, group, sinceMs: performance.now() })
     this.#counts.set(group, this.#countOf(group) + 1)
     socket.once('close', () => {
       if (this.#inProgress.get(name)?.socket === socket) this.#ended(name)
     })
-    this.#server.emit('connection', socket)
+    const { cluster, public: other } = this.#servers
+    const isPublic = other !== undefined && isShownPublic(other.certificate, socket, hello, this.#clientPort)
+    const server = isPublic ? other.server : cluster
+    server.emit('connection', socket)
   }
 
   #countOf(group: string): number {
@@ -242,7 +275,7 @@ function remember(addresses: Set<string>, host: string): void {
   if (addresses.size > maxKnownPeers) addresses.delete(oldest!)
 }
 
-const contextOptions = (identity: TlsIdentity, { ca }: PeerTrust): SecureContextOptions => ({
+const contextOptions = (identity: PublicIdentity, { ca }: PeerTrust): SecureContextOptions => ({
   ...identity,
   ca,
   // Disable session tickets: in TLS 1.3, Node reports a resumed session as authorised even if it never had a

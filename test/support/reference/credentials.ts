@@ -1,13 +1,16 @@
 /** The deployment's secrets, certificates, users and ACLs. All are generated anew for each deployment. */
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { TestAuthority } from '#certificates'
+import { TestAuthority, type CertificateFiles } from '#certificates'
 import type { Host } from './host.js'
 
 /** The name under which clients reach the proxies. */
 export const publicName = 'jwp.example'
 
 export const caFile = '/etc/jwp/ca.crt'
+
+/** The keys of server.yaml for a public CA's certificate. The deployment has none by default. */
+export const publicCertificate = { 'public-cert': '/etc/jwp/public.crt', 'public-key': '/etc/jwp/public.key' }
 
 /** The topics to which each user may publish and subscribe. All others are closed. */
 export const topicsOfUser = {
@@ -39,5 +42,11 @@ export class Credentials {
     const { cert, key } = this.authority.issue({ days: 30, names: `DNS:${host.name},DNS:${publicName}` })
     host.configure(`${name}.crt`, readFileSync(cert))
     host.configure(`${name}.key`, readFileSync(key))
+  }
+
+  /** Installs the files that `publicCertificate` names. */
+  installPublicCertificate(host: Host, { cert, key }: CertificateFiles): void {
+    host.configure('public.crt', readFileSync(cert))
+    host.configure('public.key', readFileSync(key))
   }
 }

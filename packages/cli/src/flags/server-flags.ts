@@ -13,7 +13,7 @@ import {
   logOptions,
   addressOptions,
 } from '../options/server-command-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { publicTlsOptions, tlsOptions } from '../options/tls-options.js'
 import { configurableFlagsFrom } from './flags-from.js'
 
 const { data, ...dataFlags } = configurableFlagsFrom(dataOptions)
@@ -38,6 +38,7 @@ export const serverFlags = {
   ...configurableFlagsFrom(logOptions),
   data,
   ...sharedServerFlags,
+  ...configurableFlagsFrom(publicTlsOptions),
   ...configurableFlagsFrom(limitsFileOption),
   'autoscale-command': autoscaleCommand,
   'end-when-idle': endWhenIdle,

@@ -30,3 +30,23 @@ export const tlsOptions = defineOptions({
     help: "The cluster's CA certificate (PEM), used for mutual TLS between servers and tools",
   },
 })
+
+/** The certificate that a server shows to clients, while servers and operators' commands keep the cluster's CA. */
+export const publicTlsOptions = defineOptions({
+  cert: {
+    flag: 'public-cert',
+    kind: file,
+    otherwise: '--tls-cert',
+    group,
+    needs: ['public-key', 'tls-cert', 'tls-key', 'tls-ca'],
+    help: 'Certificate of a public CA with its chain (PEM), shown to clients that ask for one of its names; reloaded on SIGHUP',
+  },
+  key: {
+    flag: 'public-key',
+    kind: file,
+    otherwise: 'none',
+    group,
+    needs: ['public-cert'],
+    help: 'Private key of the public certificate (PEM); must not be readable by other users',
+  },
+})

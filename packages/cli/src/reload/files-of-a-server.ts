@@ -1,13 +1,16 @@
 /** The settings that a server reloads from files on SIGHUP. */
+import { X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
-import type { RunningServer, ServerProcessOptions } from '@jwp/server'
+import type { Renewal, RunningServer, ServerProcessOptions } from '@jwp/server'
 import { liveOptions, ownServerOptions } from '@jwp/server/options'
 import type { Configuration } from '../config/configuration.js'
 import type { FlagRecord } from '../config/merge-sources.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { limitsFileOption } from '../options/server-command-options.js'
+import { publicTlsOptions } from '../options/tls-options.js'
 import { givenSecret, type SecretOption } from '../secrets/given-secret.js'
 import { readSecretFile } from '../secrets/secret-file.js'
+import { publicIdentityFrom } from '../secrets/tls-files.js'
 import { tlsRenewal } from './files-of-a-process.js'
 import { readLimits, type Limits } from './limits-file.js'
 import { isPipe, renewalOf, type Reloadable } from './renewals.js'
@@ -31,6 +34,7 @@ export function filesOfServer(
   }
   return [
     ...tlsRenewal(flags, options.tls, (tls) => server.renew({ tls })),
+    ...publicRenewal(flags, options, (publicTls) => server.renew({ publicTls })),
     ...token('the operator token', 'operatorToken'),
     ...token('the HTTP token', 'httpToken'),
     ...secretRenewal(flags[ownServerOptions.secret.file], options.secret),
@@ -40,6 +44,36 @@ export function filesOfServer(
       ? [limitsRenewal(options, (limits) => server.renew({ limits }))]
       : []),
   ]
+}
+
+/** The configuration file can also add or remove the public certificate, provided that the server uses TLS. */
+function publicRenewal(
+  firstFlags: FlagRecord,
+  { tls, publicTls: first }: ServerProcessOptions,
+  put: (identity: Renewal['publicTls']) => void,
+): Reloadable[] {
+  const keys = Object.values(publicTlsOptions).map(({ flag }) => flag)
+  const isReadable = (flags: FlagRecord): boolean => !keys.some((key) => isPipe(flags[key]))
+  if (tls === undefined || !isReadable(firstFlags)) return []
+  let inUse = first?.cert
+  const read = (flags: FlagRecord): Renewal['publicTls'] => {
+    const files = settingsOf(publicTlsOptions, flags)
+    const identity = publicIdentityFrom(files)
+    if (identity === undefined || String(identity.cert) === String(inUse)) return identity ?? null
+    const { validFrom, validTo } = new X509Certificate(identity.cert)
+    if (Date.parse(validFrom) <= Date.now() && Date.now() < Date.parse(validTo)) return identity
+    throw new Error(`clients would reject ${files.cert}: it is valid from ${validFrom} to ${validTo}`)
+  }
+  const follows = (next: FlagRecord): string[] => {
+    if (!isReadable(next)) return []
+    read(next)
+    return keys
+  }
+  const renewal = renewalOf('the public certificate', first ?? null, read, (identity) => {
+    put(identity)
+    inUse = identity?.cert
+  })
+  return [{ ...renewal, follows }]
 }
 
 /** A token can be replaced while the server runs, but not removed. */

@@ -1,5 +1,6 @@
 /** Reads the files of the TLS flags. */
 import { readFileSync } from 'node:fs'
+import { createSecureContext } from 'node:tls'
 import { contextOf, type TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { readPrivateFile } from './secret-file.js'
@@ -31,6 +32,23 @@ export function tlsIdentityFrom({ cert, key, ca }: TlsFiles): TlsIdentity | unde
       `invalid TLS files ${cert}, ${key} and ${ca}: ${(error as Error).message}`,
       tlsAdvice,
     )
+  }
+  return identity
+}
+
+/**
+ * Returns undefined without a public certificate.
+ * @throws CliFailure if a file cannot be read, or the key is accessible to all users or belongs to another certificate
+ */
+export function publicIdentityFrom({ cert, key }: Omit<TlsFiles, 'ca'>): Omit<TlsIdentity, 'ca'> | undefined {
+  if (cert === undefined || key === undefined) return undefined
+  const advice =
+    'pass PEM files: the certificate followed by its chain as --public-cert, and its unencrypted key as --public-key'
+  const identity = { cert: readPem(cert, { advice }), key: readPem(key, { isKey: true, advice }) }
+  try {
+    createSecureContext(identity)
+  } catch (error) {
+    throw CliFailure.usage(`invalid TLS files ${cert} and ${key}: ${(error as Error).message}`, advice)
   }
   return identity
 }

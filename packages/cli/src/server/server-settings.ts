@@ -13,10 +13,10 @@ import type { FlagRecord } from '../config/merge-sources.js'
 import type { Environment } from '../config/variables.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { limitsFileOption, addressOptions } from '../options/server-command-options.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { publicTlsOptions, tlsOptions } from '../options/tls-options.js'
 import { readLimits } from '../reload/limits-file.js'
 import { givenSecret } from '../secrets/given-secret.js'
-import { tlsIdentityFrom } from '../secrets/tls-files.js'
+import { publicIdentityFrom, tlsIdentityFrom } from '../secrets/tls-files.js'
 import { autoscaleProgram } from './autoscale-program.js'
 import { explainStart } from './explain-start.js'
 
@@ -55,6 +55,7 @@ export function serverSettingsOf(
           }
         : undefined,
     tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
+    publicTls: publicIdentityFrom(settingsOf(publicTlsOptions, flags)),
   }
 }
 

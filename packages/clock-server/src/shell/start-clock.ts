@@ -22,6 +22,7 @@ import { ClientLinks } from './client-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
 import { ClockLog, type ClockLogSettings } from './clock-log.js'
+import { CertificateExpiry } from '@jwp/transport/internal'
 import { clockMetrics } from './clock-metrics.js'
 import { credentialsFault } from './etcd/check-credentials.js'
 import { FileClock } from './file-clock.js'
@@ -86,6 +87,7 @@ export async function startClock(options: ClockProcessOptions): Promise<RunningC
 }
 
 class ClockShell implements RunningClock {
+  readonly #expiry = new CertificateExpiry()
   readonly #options: ClockProcessOptions
   readonly #log: ClockLog
   readonly #clients = new ClientLinks(
@@ -155,6 +157,7 @@ class ClockShell implements RunningClock {
   renewTls(tls: TlsIdentity): void {
     contextOf(tls)
     this.#port.renewTls(tls)
+    if (this.#options.tls !== undefined) this.#expiry.set({ tls: tls.cert, ca: tls.ca })
   }
 
   async stop(): Promise<{ exitCode: number; info: string }> {
@@ -235,10 +238,11 @@ class ClockShell implements RunningClock {
   async #listen(): Promise<SharedPort> {
     const { listenPort, bindHost, tls } = this.#options
     checkTls(tls)
+    this.#expiry.set({ tls: tls?.cert, ca: tls?.ca })
     const leadership = (): LeadershipState | undefined => this.#engine?.leadership
     const http = httpRoutes({
       status: () => this.status(),
-      metrics: () => clockMetrics(this.#engine!, () => this.#clients.size),
+      metrics: () => this.#expiry.addTo(clockMetrics(this.#engine!, () => this.#clients.size)),
       leadership,
     })
     try {

@@ -63,6 +63,7 @@ const structured: readonly (keyof ServerProcessOptions)[] = [
   'data',
   'autoscale',
   'tls',
+  'publicTls',
   'clientLibrary',
   'site',
   'log',
@@ -94,6 +95,7 @@ const shapes: readonly (readonly [keyof ServerProcessOptions, string, (value: un
     (it) => isObject(it) && (typeof it['program'] === 'function' || it['command'] !== undefined),
   ],
   ['tls', 'an object with the contents of cert, key and ca', isObject],
+  ['publicTls', 'an object with the contents of cert and key', isObject],
   ['log', 'an object such as { silent: true }', isObject],
   ['log', 'its stream must have a write method, as process.stdout does', hasWritableStream],
   ['clientLibrary', 'the path of a file', isText],
@@ -110,8 +112,11 @@ function checkShapes(options: ServerProcessOptions): void {
   for (const [name, expected, fits] of shapes) {
     const value = options[name]
     if (value === undefined || fits(value)) continue
-    // Do not echo the value of `tls`, which may be a private key.
-    const found = name === 'tls' || typeof value === 'object' ? '' : `, not ${shownBriefly(value)}`
+    // Do not echo the value of `tls` or `publicTls`, which may be a private key.
+    const found =
+      name === 'tls' || name === 'publicTls' || typeof value === 'object'
+        ? ''
+        : `, not ${shownBriefly(value)}`
     throw new CannotStart('bad-option', `${name}: ${expected}${found}`)
   }
 }

@@ -1,10 +1,10 @@
 /** For JWP's own packages. These names may change in any release. */
-import { openClientCa } from './accounts/client-ca.js'
 import { checkAccounts } from './accounts/open-accounts.js'
 import { checkOptions } from './check-options.js'
 import { dialIdentityOf } from './dial-identity.js'
 import type { Downgraded } from './disk/history/format-1/downgrade.js'
 import { rangesFrom } from './listen.js'
+import { ServerCertificates } from './server-certificates.js'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
 export type { ServersAnswer } from './operator/cluster-routes.js'
@@ -23,7 +23,7 @@ export function checkStart(options: ServerProcessOptions): void {
   rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
   rangesFrom('--tls-proxy', options.tlsProxies)
   dialIdentityOf(options)
-  openClientCa(options)
+  void new ServerCertificates(options)
   checkAccounts(options)
 }
 

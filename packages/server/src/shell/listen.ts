@@ -52,6 +52,7 @@ export async function listen(
         host: bindHost,
         tls,
         clientCa,
+        publicTls: options.publicTls,
         admission,
         proxies,
       },

@@ -35,6 +35,11 @@ export interface ServerProcessOptions extends GivenOptions<Omit<ServerOptionValu
    * `--tls-key`, `--tls-ca`). Must be used by all servers of a cluster or by none. Default: plain TCP.
    */
   readonly tls?: TlsIdentity | undefined
+  /**
+   * With `tls`: the certificate, followed by any intermediate CAs, and the key for clients that ask for one of its names
+   * (`--public-cert`, `--public-key`). Servers keep using `tls`. Default: clients are shown the certificate of `tls`.
+   */
+  readonly publicTls?: Pick<TlsIdentity, 'cert' | 'key'> | undefined
   /** The path of the client library for browsers, served as `/client.js`. Default: not served. */
   readonly clientLibrary?: string | undefined
   /** The folder with the live page and the playground, as built by `npm run build`. Default: not served. */
@@ -73,6 +78,8 @@ export interface RemoteServer {
 export interface Renewal {
   /** The certificate and key for new connections. A running server cannot switch between TLS and plain TCP. */
   readonly tls?: TlsIdentity | undefined
+  /** The public certificate and its key for new connections, or null to stop using one. */
+  readonly publicTls?: Pick<TlsIdentity, 'cert' | 'key'> | null | undefined
   /** The contents of the file of `clientCa`. Open connections keep their users. */
   readonly clientCa?: Buffer | undefined
   readonly operatorToken?: string | undefined

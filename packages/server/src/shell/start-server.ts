@@ -1,12 +1,11 @@
 /** A server process: creates the shell's components, starts the core, and dispatches its effects. */
-import { randomBytes, type X509Certificate } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
 import type { ServerEffectOf, ServerOptions } from '@jwp/server/core'
 import { liveOptions, serverOptions } from '@jwp/server/options'
-import { asServer, certificateWarning, steadyUnixMs, type DialTls, type TlsIdentity } from '@jwp/lines'
+import { asServer, steadyUnixMs, type DialTls } from '@jwp/lines'
 import type { SharedPort } from '@jwp/transport'
-import { authoritiesIn, checkSeparate, openClientCa } from './accounts/client-ca.js'
 import { openAccounts } from './accounts/open-accounts.js'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
 import { execute, type EffectHandlers } from './execute.js'
@@ -37,6 +36,7 @@ import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
 import { sharedSettings } from './shared-settings.js'
 import { SecretHashing } from './secret-hashing.js'
+import { ServerCertificates } from './server-certificates.js'
 import { ServerLog } from './server-log.js'
 import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 import type { StopCode } from '../core/replication/tree/stop-code.js'
@@ -120,8 +120,7 @@ class ServerShell implements RunningServer {
   readonly #refusals = new RefusalLog((message, fields) => this.#log.warn(message, fields))
   readonly #loggedEvents = new ClientEventLimit(10, (event) => this.#log.event(event))
   readonly #fedEvents = new ClientEventLimit(1_000, (event) => this.#http.record(event))
-  #tls: TlsIdentity | undefined
-  #clientCa: readonly X509Certificate[] | undefined
+  readonly #certificates: ServerCertificates
   #log!: ServerLog
   #port!: SharedPort
   #listenPort = 0
@@ -152,8 +151,7 @@ class ServerShell implements RunningServer {
     )
     this.#mqtt = new MqttClients(this.#clients, handle, mqttMaxPacketBytes, () => this.#driver.core.figures())
     const identity = dialIdentityOf(options)
-    this.#tls = options.tls
-    this.#clientCa = openClientCa(options)
+    this.#certificates = new ServerCertificates(options)
     this.#machine = new MachineWatch(options.data?.path)
     this.#links = new LinkShell(
       handle,
@@ -226,7 +224,7 @@ class ServerShell implements RunningServer {
           whyNoWebSocket: this.#http.whyForeign,
           onHttp: this.#http.answer,
         },
-        this.#clientCa,
+        this.#certificates.current?.clientCa,
       )
       this.#port = port
       this.#begin(parent)
@@ -304,7 +302,7 @@ class ServerShell implements RunningServer {
     )
     this.#log.info(`listening on port ${port}`, { port, id: `${this.#self.name}#${coreOptions.incarnation}` })
     this.#log.info(describeClock(coreOptions.clock, parent !== undefined))
-    this.#checkCertificate(this.#options.tls)
+    this.#reportCertificates(this.#options)
     this.#disk?.start(this.#handle, this.warn)
     this.#driver.handle({ type: 'start' })
     // The metrics library is slow to load, so load it just after the start rather than on an unauthenticated peer's
@@ -405,23 +403,20 @@ class ServerShell implements RunningServer {
   }
 
   renew(renewal: Renewal): void {
-    const { tls, authJwtKeys, limits } = renewal
+    const { tls, publicTls, clientCa, authJwtKeys, limits } = renewal
     if (authJwtKeys !== undefined) this.#accounts.renewKeys(authJwtKeys)
-    if (tls !== undefined || renewal.clientCa !== undefined) this.#renewTls(renewal)
+    if ([tls, publicTls, clientCa].some((each) => each !== undefined)) this.#renewTls(renewal)
     this.#http.renew(renewal)
     if (limits !== undefined) this.#limit(settingsFrom(liveOptions, limits))
   }
 
   #renewTls(renewal: Renewal): void {
-    const tls = renewal.tls ?? this.#tls
-    if (tls === undefined || this.#dialTls === undefined) return
-    const clientCa = this.#clientCa && (renewal.clientCa ? authoritiesIn(renewal.clientCa) : this.#clientCa)
-    if (clientCa !== undefined) checkSeparate(clientCa, tls)
-    Object.assign(this.#dialTls, asServer(tls))
-    this.#port.renewTls(tls, clientCa)
-    this.#tls = tls
-    this.#clientCa = clientCa
-    this.#checkCertificate(renewal.tls)
+    this.#certificates.renew(renewal, ({ tls, clientCa, publicTls }) => {
+      const dialTls = asServer(tls)
+      this.#port.renewTls(tls, clientCa, publicTls)
+      Object.assign(this.#dialTls!, dialTls)
+    })
+    this.#reportCertificates(renewal)
   }
 
   #limit(limits: Settings<typeof liveOptions>): void {
@@ -437,11 +432,11 @@ class ServerShell implements RunningServer {
     this.#driver.handle({ type: 'limits', limits: ofCore, settings })
   }
 
-  #checkCertificate(tls: TlsIdentity | undefined): void {
-    if (tls === undefined) return
-    this.#machine.setCertificate(tls)
-    const warning = certificateWarning(tls, Date.now())
-    if (warning !== undefined) this.#log.warn(warning)
+  #reportCertificates(fresh: Pick<Renewal, 'tls' | 'publicTls'>): void {
+    const { soonest } = this.#certificates
+    if (soonest === undefined) return
+    this.#machine.setCertificate(soonest)
+    for (const warning of this.#certificates.warnings(fresh, Date.now())) this.#log.warn(warning)
   }
 
   leave(): Promise<StopReason> {

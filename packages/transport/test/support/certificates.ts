@@ -1,6 +1,6 @@
 /** A certificate authority for one test. No key outlives it. */
 import { generateKeyPairSync, randomBytes, sign, X509Certificate, type KeyObject } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TlsIdentity } from '@jwp/lines'
@@ -47,17 +47,24 @@ export class TestAuthority {
     writeFileSync(this.ca, (parent ?? this).#sign(name, this.#keys.publicKey, days, isCa))
   }
 
-  /** @param days until it expires; negative for an expired certificate. */
-  issue({ days = 2, names = 'DNS:localhost,IP:127.0.0.1,IP:::1', subject = '' } = {}): CertificateFiles {
+  /**
+   * @param days until it expires; negative for an expired certificate.
+   * @param serverOnly its extended key usage is serverAuth alone, as public CAs issue it
+   */
+  issue({
+    days = 2,
+    names = 'DNS:localhost,IP:127.0.0.1,IP:::1',
+    subject = '',
+    serverOnly = false,
+  } = {}): CertificateFiles {
     const name = `issued-${++this.#issued}`
     const [key, cert] = [join(this.folder, `${name}.key`), join(this.folder, `${name}.crt`)]
     const { publicKey, privateKey } = newKeys()
     const altNames = new x509.SubjectAlternativeName(names.split(',').map(generalName))
     writeFileSync(key, privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 })
-    writeFileSync(
-      cert,
-      this.#sign(subject || name, publicKey, days, extension(x509.id_ce_subjectAltName, altNames)),
-    )
+    const usage = extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth]))
+    const extensions = [extension(x509.id_ce_subjectAltName, altNames), ...(serverOnly ? [usage] : [])]
+    writeFileSync(cert, this.#sign(subject || name, publicKey, days, ...extensions))
     return { cert, key, ca: this.ca }
   }
 
@@ -66,7 +73,7 @@ export class TestAuthority {
   }
 
   /** Returns the certificate as PEM. */
-  #sign(subject: string, publicKey: KeyObject, days: number, only: x509.Extension): string {
+  #sign(subject: string, publicKey: KeyObject, days: number, ...extensions: x509.Extension[]): string {
     const nowMs = Math.floor(Date.now() / 1000) * 1000
     const tbsCertificate = new x509.TBSCertificate({
       version: x509.Version.v3,
@@ -82,7 +89,7 @@ export class TestAuthority {
         publicKey.export({ type: 'spki', format: 'der' }),
         x509.SubjectPublicKeyInfo,
       ),
-      extensions: new x509.Extensions([only]),
+      extensions: new x509.Extensions(extensions),
     })
     const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), this.#keys.privateKey)
     const certificate = new x509.Certificate({
@@ -99,3 +106,21 @@ export const identityFrom = ({ cert, key, ca }: CertificateFiles): TlsIdentity =
   key: readFileSync(key),
   ca: readFileSync(ca),
 })
+
+/** A CA like a public one: clients trust its root, and an intermediate signs certificates for serverAuth only. */
+export class PublicAuthority {
+  readonly root = new TestAuthority('a public root')
+  readonly #intermediate = new TestAuthority('a public intermediate', this.root)
+
+  /** The certificate's file includes the intermediate, and `ca` is the root. */
+  issue(options: Parameters<TestAuthority['issue']>[0] = {}): CertificateFiles {
+    const files = this.#intermediate.issue({ serverOnly: true, subject: 'public', days: 20, ...options })
+    appendFileSync(files.cert, readFileSync(files.ca))
+    return { ...files, ca: this.root.ca }
+  }
+
+  end(): void {
+    this.root.end()
+    this.#intermediate.end()
+  }
+}
