@@ -43,6 +43,7 @@ export interface HttpServerNeeds extends Omit<OperatorServer, 'cluster' | 'reque
   readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
   readonly machine: () => MachineFacts
   readonly refusals: RefusalLog
+  readonly certificateExpiry: { addTo(registry: MetricsRegistry): MetricsRegistry }
   readonly takesTokens: boolean
   readonly tls: DialTls | undefined
 }
@@ -180,7 +181,8 @@ export class HttpServer {
   /** @throws Error when the metrics library cannot be loaded. The next request tries again. */
   metrics(): MetricsRegistry {
     const { core, clients, hashCounters, refusals } = this.server
-    return (this.#metrics ??= serverMetrics(() => ({
+    if (this.#metrics !== undefined) return this.#metrics
+    this.#metrics = serverMetrics(() => ({
       status: core().status(),
       figures: core().figures(),
       groups: core().groups(),
@@ -191,7 +193,8 @@ export class HttpServer {
         events: this.#eventCounts,
         refusals,
       },
-    })))
+    }))
+    return this.server.certificateExpiry.addTo(this.#metrics)
   }
 
   close(): void {

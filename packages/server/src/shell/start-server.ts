@@ -176,6 +176,7 @@ class ServerShell implements RunningServer {
       refusals: this.#refusals,
       takesTokens: this.#accounts.exist,
       tls: identity.tls,
+      certificateExpiry: this.#certificates.expiry,
     })
   }
 
