@@ -1,5 +1,5 @@
 /** Reads a secret from a file that no other user may read. */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { accessSync, closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
 import { maxTokenBytes } from '@jwp/protocol'
 import { CliFailure } from '../failure/cli-failure.js'
 
@@ -42,11 +42,26 @@ export function readPrivateFile(
     // Check the open descriptor, because the path may have been replaced in the meantime.
     const { mode } = fstatSync(file)
     if ((mode & forbidden) === 0 || process.platform === 'win32') return read(file)
-    throw CliFailure.usage(`${exposed} (mode ${(mode & 0o777).toString(8)})`, `chmod 600 ${path}`)
+    throw CliFailure.usage(`${exposed} (mode ${(mode & 0o777).toString(8)})`, modeAdvice(path))
   } catch (error) {
     throw error instanceof CliFailure ? error : unreadable((error as Error).message)
   } finally {
     if (file !== undefined) closeSync(file)
+  }
+}
+
+/** `chmod` is no help on a read-only mount, such as a Kubernetes Secret with its default mode. */
+function modeAdvice(path: string): string {
+  const atMount =
+    "mount it with mode 0440 and this process's group: in Kubernetes, set defaultMode: 0440 on the volume, and fsGroup in the pod's securityContext"
+  try {
+    accessSync(path, constants.W_OK)
+    return `chmod 600 ${path}`
+  } catch (error) {
+    // To a process that lacks write permission, Linux does not reveal that a bind mount is read-only.
+    return (error as NodeJS.ErrnoException).code === 'EROFS'
+      ? `the file is on a read-only mount, so ${atMount}`
+      : `chmod o-rwx,g-wx ${path} as its owner; if it is on a read-only mount, ${atMount}`
   }
 }
 
