@@ -156,3 +156,21 @@ test('operator commands report an expiring certificate, an untrusted CA and miss
   t.regex(await jwp('users', another.issue()), /signed by no CA that this side trusts/)
   t.regex(await jwp('users'), /requires TLS\ntry: pass .* --tls-ca/)
 })
+
+test('a server refuses a huge or deeply nested file at SIGHUP, and keeps serving', async (t) => {
+  const cluster = new RealCluster(t)
+  const file = join(cluster.folder, 'jwp.yaml')
+  writeFileSync(file, 'max-clients: 7')
+  const a = await cluster.startServer('a', undefined, ['--config', file])
+  const keys = Object.fromEntries(Array.from({ length: 50_000 }, (_, k) => [`key${k}`, k]))
+  for (const [content, says] of [
+    [JSON.stringify(keys), /not reloaded: .*more than 1000 keys/],
+    [JSON.stringify(keys, undefined, 1), /not reloaded: .*more than 20000 lines/],
+    ['['.repeat(900_000), /not reloaded: .*the limit is 32 levels/],
+    ['- '.repeat(450_000), /not reloaded: .*the limit is 32 levels/],
+  ] as const) {
+    writeFileSync(file, content)
+    await hangUp(t, a, says)
+    t.is((await cluster.status('a'))!.maxClients, 7)
+  }
+})

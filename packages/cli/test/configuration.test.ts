@@ -8,6 +8,8 @@ import { parse } from '@oclif/core/parser'
 import { Ajv } from 'ajv'
 import test from 'ava'
 import { parse as parseYaml } from 'yaml'
+import { rewriteArgv } from '#dist/argv/argv-rewriting.js'
+import { knownFlagsOf } from '#dist/argv/known-flags.js'
 import { keysOf } from '#dist/config/config-file.js'
 import { loadConfiguration } from '#dist/config/configuration.js'
 import { isBoolean } from '#dist/config/given-value.js'
@@ -172,7 +174,15 @@ const mistakes: Record<string, RegExp> = {
   'constructor: 1': /unknown key "constructor"/,
   'config: other.yaml': /unknown key "config"/,
   'lease: 1s': /lease is an option of the clock/,
-  'anonymous: Deny': /line 2: anonymous: expected one of allow, deny, not "Deny" \| did you mean deny\?/,
+  'anonymous: Denny': /line 2: anonymous: expected one of allow, deny, not "Denny" \| did you mean deny\?/,
+  'anonymous:\u00a0deny': /line 2: .*; this line has a non-breaking space \(U\+00A0\) in column 11 \| retype/,
+  'anonymous:\u00a0deny\naccess: closed': /line 2.* has a non-breaking space \(U\+00A0\) in column 11/,
+  'retention-age: 10\u202fmin': /line 2: .*"; this line has a non-breaking space \(U\+202F\) in column 18/,
+  'access: clo\u200bsed': /line 2: .*a zero-width space \(U\+200B\)/,
+  'operator-token: abc\u00a0# old': /^(?!.*abc).*line 2: the comment would become part .*non-breaking space/,
+  'name: jwp-$HOSTNAME': /line 2: name names a variable/,
+  'data: /var/lib/$USER/jwp': /line 2: data names a variable/,
+  'allow-host: [a.lan, $PUBLIC_HOST]': /line 2: allow-host names a variable/,
   'data-sync: of': /data-sync: expected true or false/,
   'heartbeat: 5 apples': /line 2: heartbeat: expected an amount/,
   'peers:\n  - a:1\n  - b': /line 4: peers: expected host:port/,
@@ -283,4 +293,67 @@ test('a limit that is unlimited by default accepts "unlimited" from a file or an
   t.deepEqual(await valuesOf({ file }), { 'max-clients': 5 })
   t.deepEqual(await valuesOf({ file, env: { JWP_MAX_CLIENTS: 'unlimited' } }), {})
   t.regex(await failureOf({ file: 'max-children: unlimited' }), /max-children/)
+})
+
+test('a secret in the file that is only the name of a variable is rejected, and other dollar signs are kept', async (t) => {
+  const names = [
+    '$NAME',
+    '$jwp_token2',
+    '$myToken',
+    '${NAME-x}',
+    '$env:NAME',
+    '$(cat token)',
+    '%NAME%',
+    '{{ x }}',
+  ]
+  for (const key of ['operator-token', 'http-token', 'ms']) {
+    for (const name of names)
+      t.regex(await failureOf({ file: `${key}: '${name}'` }), /line 1: .* does not expand variables/, name)
+    for (const secret of ['pa$$word', 'abc$DEF', 'end$', '$2b$10$abc', '$x9Fk2Lq', '100%sure%', '$'])
+      t.deepEqual(await valuesOf({ file: `${key}: ${secret}` }), { [key]: secret })
+  }
+  t.regex(await failureOf({ service: 'clock', file: 'ms: $NAME' }), /does not expand variables/)
+  t.deepEqual(await valuesOf({ file: 'auth-command: check "$USER"' }), { 'auth-command': 'check "$USER"' })
+})
+
+test('a flag or a variable whose secret is the name of a variable gets a warning that does not show it', async (t) => {
+  for (const input of [{ argv: ['--operator-token=$NAME'] }, { env: { JWP_OPERATOR_TOKEN: '$NAME' } }]) {
+    const { flags, warnings } = await load(input)
+    t.is(flags['operator-token'], '$NAME')
+    t.regex(warnings.join(), /^(?!.*\$NAME)the secret in \S+ looks like the name of a variable/)
+  }
+})
+
+test('keywords are accepted in any letter case, from a flag, a variable and the file', async (t) => {
+  const expected = { anonymous: 'deny', access: 'closed', 'data-sync': false }
+  const file = 'anonymous: Deny\naccess: CLOSED\ndata-sync: Off\nmax-rate: Unlimited'
+  t.deepEqual(await valuesOf({ file: `data: /d\n${file}` }), { data: '/d', ...expected })
+  const env = { JWP_DATA: '/d', JWP_ANONYMOUS: 'Deny', JWP_ACCESS: 'CLOSED', JWP_DATA_SYNC: 'Off' }
+  t.deepEqual(await valuesOf({ env }), { data: '/d', ...expected })
+  const typed = '--data /d --anonymous Deny --access=CLOSED --data-sync Off'.split(' ')
+  const argv = rewriteArgv(typed, knownFlagsOf({ flags: serviceFlags.server }))
+  t.deepEqual(await valuesOf({ argv }), { data: '/d', ...expected })
+})
+
+test('an invalid variable with a non-breaking space has it named', async (t) => {
+  t.regex(await failureOf({ env: { JWP_RETENTION_AGE: '10\u00a0min' } }), /it contains a non-breaking space/)
+})
+
+test('a configuration file beyond a limit is rejected with that limit', async (t) => {
+  const keys = (count: number, separator: string): string =>
+    Array.from({ length: count }, (_, k) => `k${k}: 1`).join(separator)
+  const aliases = `a: &a ${'x'.repeat(100_000)}\nb: [${'*a, '.repeat(100)}]`
+  for (const [file, says] of [
+    [keys(50_000, '\n'), /line 20001: the file has more than 20000 lines/],
+    [keys(10_000, '\n'), /line 1001: a map has more than 1000 keys/],
+    [`{${keys(50_000, ', ')}}`, /line 1: a map has more than 1000 keys/],
+    [`[${keys(50_000, ', ')}]`, /line 1: the file has more than 20000 keys and values/],
+    [`[${','.repeat(900_000)}]`, /more than 20000 keys and values/],
+    [`#${' '.repeat(1_048_576)}`, /larger than 1 MiB/],
+    [aliases, /aliases expand the file to more than 1 MiB/],
+    ...['[', '{a: ', '- ', '? '].map(
+      (it) => [it.repeat(200_000), /line 1: .*the limit is 32 levels/] as const,
+    ),
+  ] as const)
+    t.regex(await failureOf({ file }), says)
 })

@@ -101,3 +101,84 @@ test('a rule is printed with --literal exactly when creating it needs that flag'
     ['allow subscribe dev/%u --who user:a b --literal', 'deny subscribe {user}/# --who user:a b --literal'],
   )
 })
+
+const denying = (who: string): string =>
+  `rules:\n- verdict: deny\n  may: publish\n  filter: a\n  who: ${JSON.stringify(who)}\n`
+
+test('a principal is read as its author meant it', (t) => {
+  for (const [who, spellings] of Object.entries({
+    'user:lamp': ['user: lamp', 'user:lamp ', ' User : lamp', 'USER:\u00a0lamp', 'user:"lamp"'],
+    anonymous: ['Anonymous', 'anonymous '],
+    'user:Zoë': ['user:Zoe\u0308'],
+    'user: lamp': ['user:" lamp"'],
+  }))
+    for (const typed of spellings) t.is([...read(denying(typed), aclFormat).values()][0]!.who, who, typed)
+  for (const name of [
+    'Lamp',
+    'Doe, Jane',
+    'Room #1',
+    'auth0|42',
+    'user:42',
+    '+4412345',
+    'a$b',
+    'CN=a,O=b',
+    "O'Neil",
+  ])
+    t.is([...read(denying(`user:${name}`), aclFormat).values()][0]!.who, `user:${name}`)
+})
+
+test('a rule that would stop nobody is rejected with its line', (t) => {
+  for (const [who, says] of [
+    ...[', user:door', ',user:door', ' user:door', '; User: door', ', anonymous'].map(
+      (more) => [`user:lamp${more}`, 'one principal'] as const,
+    ),
+    ['user:lamp,', 'stray separator'],
+    ['user: ', 'a rule is for users'],
+    ['user:anonymous', 'write anonymous'],
+    ['user:*', 'no wildcards'],
+    ['user:lamp-*', 'no wildcards'],
+    ['user:$NAME', 'not expanded'],
+    ["user:'lamp'", 'without quotes'],
+    ['user:[lamp, door]', 'without quotes or brackets'],
+    ['user:hall\u00a0lamp', 'non-breaking space'],
+    ['user:lamp\u200b', 'zero-width space'],
+    ['user:\uff4camp', 'write "lamp"'],
+  ] as const)
+    t.throws(() => read(denying(who), aclFormat), { message: new RegExp(`^f, line 5: who: .*${says}`) }, who)
+})
+
+test('whatever principal a cluster has stored survives an export', (t) => {
+  const names = [' lamp', 'lamp, user:door', '"lamp"', '*', 'anonymous', 'a\u200b', 'Zoe\u0308']
+  const stored = setOf<AclRule>(
+    names.map((name) => ({ verdict: 'deny', may: 'publish', filter: 'a', who: `user:${name}` })),
+    ruleKey,
+  )
+  t.deepEqual(changesBetween(stored, read(ruleFileText(stored, aclFormat), aclFormat)), [])
+})
+
+test('keywords in ACL and retention files are accepted in any letter case', (t) => {
+  const acl = 'rules: [{ verdict: ALLOW, may: Publish, filter: A, who: Everyone, literal: No }]'
+  t.deepEqual(
+    [...read(acl, aclFormat).values()],
+    [{ verdict: 'allow', may: 'publish', filter: 'A', who: 'everyone' }],
+  )
+  const policy = (messages: string) =>
+    read(`policies: [{ filter: a, messages: ${messages} }]`, retentionFormat)
+  t.deepEqual(policy('Unlimited'), policy('unlimited'))
+})
+
+test('non-breaking spaces in the indentation of an ACL file are named', (t) => {
+  const file = Buffer.from(denying('users').replace('  may', '\u00a0\u00a0may'))
+  t.throws(() => parseYaml(file, 'f', undefined, (root) => rulesIn(root, 'f', aclFormat)), {
+    message: /^f, line \d: .*(this line|line 3) has a non-breaking space \(U\+00A0\) in column 1$/,
+  })
+})
+
+test('the most rules that a cluster holds fit in a file, even if each has a comment and a merge key', (t) => {
+  const first = '- &base { verdict: deny, may: publish, filter: t, who: users, literal: true }'
+  const others = Array.from(
+    { length: 4_095 },
+    (_, k) => `# rule ${k}\n- <<: *base\n  filter: t${k}\n  who: user:u${k}`,
+  )
+  t.is(read(['rules:', first, ...others].join('\n'), aclFormat).size, 4_096)
+})

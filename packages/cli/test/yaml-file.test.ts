@@ -61,3 +61,15 @@ test('YAML errors name the line and never quote a value', (t) => {
   t.throws(() => parsed('a: 1\na: 2'), { message: 'f.yaml, line 2: this key appears twice' })
   t.throws(() => parsed('a: 1\n---\nb: 2'), { message: /line 2: a second YAML document/ })
 })
+
+test('an alias refers to the latest anchor before it, and a merge key may list several', (t) => {
+  t.deepEqual(parsed('[&x a, *x, &x b, *x]'), ['a', 'a', 'b', 'b'])
+  t.throws(() => parsed('[*x, &x a]'), { message: /YAML reads as an alias/ })
+  const [, , merged] = parsed('[&x { a: 1 }, &y { a: 2, b: 2, c: 2 }, { <<: [*x, *y], c: 3 }]') as unknown[]
+  t.deepEqual(merged, { a: '1', b: '2', c: '3' })
+})
+
+test('aliases of aliases cannot expand a file beyond the limit on values', (t) => {
+  const levels = Array.from({ length: 9 }, (_, k) => `- &a${k + 1} [${`*a${k}, `.repeat(9)}]`)
+  t.throws(() => parsed(['- &a0 x', ...levels].join('\n')), { message: /more than 100000 keys and values/ })
+})

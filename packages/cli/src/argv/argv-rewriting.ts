@@ -8,6 +8,8 @@
 
 export interface KnownFlag {
   readonly takesValue: boolean
+  /** The keywords that the flag takes. oclif compares them exactly, so their letter case is corrected here. */
+  readonly choices?: readonly string[]
 }
 
 export type KnownFlags = ReadonlyMap<string, KnownFlag>
@@ -32,11 +34,13 @@ export function rewriteArgv(words: readonly string[], flags: KnownFlags): string
       rewritten.push(word)
       continue
     }
+    const corrected = (value: string): string =>
+      flag.choices?.find((each) => each === value.trim().toLowerCase()) ?? value
     if (token.joinedValue !== undefined) {
-      rewritten.push(`--${token.name}=${token.joinedValue}`)
+      rewritten.push(`--${token.name}=${corrected(token.joinedValue)}`)
     } else if (flag.takesValue && at + 1 < words.length) {
       at += 1
-      rewritten.push(`--${token.name}=${words[at]!}`)
+      rewritten.push(`--${token.name}=${corrected(words[at]!)}`)
     } else {
       rewritten.push(`--${token.name}`)
     }

@@ -8,7 +8,8 @@ export function knownFlagsOf(command: Pick<Command.Class, 'flags'>): KnownFlags 
   const known = new Map<string, KnownFlag>()
   for (const [name, flag] of Object.entries(command.flags ?? {})) {
     const takesValue = flag.type === 'option'
-    for (const word of [name, ...(flag.aliases ?? [])]) known.set(word, { takesValue })
+    const choices = takesValue && flag.options !== undefined ? { choices: flag.options } : {}
+    for (const word of [name, ...(flag.aliases ?? [])]) known.set(word, { takesValue, ...choices })
     if (flag.type === 'boolean' && flag.allowNo) known.set(`no-${name}`, { takesValue: false })
   }
   return known

@@ -1,10 +1,12 @@
 import { accessKinds, whyNoRule, type Verdict } from '@jwp/protocol'
+import { keywordOf, listedNames, readPrincipal } from '@jwp/protocol/internal'
 import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import { warnIfLiteral } from '../options/literal-filter.js'
 import { needsLevel4, ruleText, type AclRule } from '../rules/acl-rule.js'
 import { print, printJson } from '../terminal/print.js'
 
@@ -46,7 +48,8 @@ export default operatorCommand({
   advice: 'jwp access list',
   shortest: 'jwp access list',
   async run(settings, server) {
-    const { action, may, filter, who, literal, dryRun, json } = settings
+    const { may, filter, who, literal, dryRun, json } = settings
+    const action = settings.action.toLowerCase()
     if (dryRun && action !== 'apply') throw wrong('only "apply" takes --dry-run')
     const { aclStore, listRules, supportsLevel4 } = await import('../rules/acl-store.js')
     if (action === 'export' || action === 'apply') {
@@ -63,13 +66,21 @@ export default operatorCommand({
       })
     }
     if (action !== 'list') {
-      const rule = ruleOf(settings)
+      // Earlier releases stored whatever was typed, and such a rule must remain removable.
+      const stored = action === 'reset' && who !== undefined ? await listRules(server) : []
+      const rule = ruleOf({ ...settings, action }, stored)
+      if (rule.verdict !== 'default' && who !== undefined && listedNames(who) !== undefined) {
+        const { ListedUsers } = await import('../rules/listed-users.js')
+        const whyNot = await new ListedUsers(server).whyNot(who)
+        if (whyNot !== undefined) throw wrong(whyNot)
+      }
+      if (rule.verdict !== 'default' && !literal) warnIfLiteral(rule.filter)
       if (needsLevel4(rule) && !(await supportsLevel4(server)))
         throw CliFailure.failed(
           'placeholders, --who users and group rules need feature level 4, which this server does not support',
           'upgrade all servers, then run jwp level 4',
         )
-      const { index } = await server.ask('/access', { ...rule, by: operatorName(settings.as) })
+      const { index } = await server.ask('/access', { ...rule, exact: true, by: operatorName(settings.as) })
       return print(`done: applies after log index ${index}`)
     }
     const rules = await listRules(server)
@@ -79,29 +90,42 @@ export default operatorCommand({
   },
 })
 
-function ruleOf({
-  action,
-  may,
-  filter,
-  who = 'everyone',
-  literal = false,
-}: {
-  action: string
-  may: string | undefined
-  filter: string | undefined
-  who: string | undefined
-  literal: boolean | undefined
-}): AclRule {
+function ruleOf(
+  {
+    action,
+    may,
+    filter,
+    who: typed = 'everyone',
+    literal = false,
+  }: {
+    action: string
+    may: string | undefined
+    filter: string | undefined
+    who: string | undefined
+    literal: boolean | undefined
+  },
+  stored: readonly AclRule[],
+): AclRule {
   const verdict = Object.hasOwn(verdicts, action) ? verdicts[action] : undefined
   if (verdict === undefined)
     throw wrong(`unknown action ${JSON.stringify(action)}: expected list, allow, deny, reset, export, apply`)
-  const kind = accessKinds.find((each) => each === may)
+  const kind = keywordOf(accessKinds, may)
   if (kind === undefined) throw wrong(`a rule requires an operation: ${accessKinds.join(', ')}`)
   if (filter === undefined)
     throw wrong(`a rule requires a ${kind === 'group' ? 'group name' : 'topic filter'}`)
+  const isStored = stored.some((rule) => rule.who === typed && rule.may === kind && rule.filter === filter)
+  const who = isStored ? typed : principalOf(typed, { may: kind, verdict })
   const whyNot = whyNoRule({ who, may: kind, filter }, literal || verdict === 'default')
   if (whyNot !== undefined) throw wrong(whyNot)
   return { who, may: kind, filter, verdict, ...(literal && { literal }) }
+}
+
+function principalOf(typed: string, purpose: Pick<AclRule, 'may' | 'verdict'>): string {
+  try {
+    return readPrincipal(typed, purpose)
+  } catch (error) {
+    throw wrong((error as Error).message)
+  }
 }
 
 const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp access deny subscribe 'team/#'")

@@ -45,7 +45,8 @@ export default operatorCommand({
   },
   advice: 'jwp retention list',
   shortest: 'jwp retention list',
-  async run({ action, filter, age, messages, bytes, dryRun, as, json }, server) {
+  async run({ action: typed, filter, age, messages, bytes, dryRun, as, json }, server) {
+    const action = typed.toLowerCase()
     const limits = { ageMs: age, messages, bytes }
     if (!['list', 'set', 'remove', 'export', 'apply'].includes(action))
       throw wrong(`unknown action ${JSON.stringify(action)}: expected list, set, remove, export, apply`)

@@ -7,8 +7,16 @@ import type { CliFailure } from '../failure/cli-failure.js'
 import { isPipe } from '../reload/renewals.js'
 import { isCommand, isList, isPath, valueOfText, type GivenValue, type GivenValues } from './given-value.js'
 import { serviceOptions, type Service } from './services.js'
+import { namesVariable } from './unexpanded.js'
 import { variableOf } from './variables.js'
-import { failureAt, readYamlFile, unknownKey, type YamlEntry, type YamlValue } from './yaml-file.js'
+import {
+  configLimits,
+  failureAt,
+  readYamlFile,
+  unknownKey,
+  type YamlEntry,
+  type YamlValue,
+} from './yaml-file.js'
 
 /** Key names common in other products, mapped to JWP's short flags for "did you mean" hints. */
 const synonyms: Readonly<Record<string, string>> = {
@@ -21,7 +29,10 @@ export const keysOf = (service: Service): Option[] =>
 
 /** @throws CliFailure that names the line */
 export function readConfigFile(path: string, service: Service): GivenValues {
-  const root = readYamlFile(path)
+  return readYamlFile(path, configLimits, (root) => settingsIn(root, path, service))
+}
+
+function settingsIn(root: YamlValue, path: string, service: Service): GivenValues {
   // Reject an empty file, which a failed template or an interrupted write may leave. The server would otherwise start
   // without its access restrictions.
   if (root.type === 'empty')
@@ -126,10 +137,10 @@ function textOf(option: Option, value: YamlValue, { path, folder, line }: Locati
   // limit could delete messages a thousand times too early.
   if (option.kind.placeholder === '<time>' && Number(text) > 0)
     throw wrong('needs a unit', `write ${text}ms or ${text}s`)
-  if (/\$\{\w+[}:]/.test(text) || (isPath(option, text) && /^(\$\w|%\w+%)/.test(text)))
+  if (namesVariable(option, text))
     throw wrong(
       'names a variable, and the file does not expand variables',
-      `remove the line, and set ${variableOf(option)}`,
+      `remove the line, and set ${variableOf(option)}${option.file === undefined ? '' : ` or ${option.file}`}`,
     )
   if (!isList(option) && /\p{Cc}/u.test(text))
     throw wrong('contains a control character', "put a Windows path in single quotes, such as 'C:\\new'")

@@ -8,6 +8,7 @@ import type { GivenValues } from './given-value.js'
 import { withoutOwnSettings, type InheritedFile } from './inheritance.js'
 import { mergeSources, valuesOf, type FlagRecord } from './merge-sources.js'
 import { serviceOptions, type Service } from './services.js'
+import { namesVariable } from './unexpanded.js'
 import { inheritedFileVariable, settingsIn, unknownVariables, type Environment } from './variables.js'
 
 export interface Configuration<Flags = FlagRecord> {
@@ -49,6 +50,7 @@ export async function loadConfiguration<Flags extends FlagRecord>(
     })
     const warnings = [
       ...unknownVariables(variables.keys(), allOptions, (flag) => given.has(flag)),
+      ...unexpandedSecrets(service, given),
       ...(isRereadable ? exposedSecrets(service, path, file!) : []),
     ]
     return {
@@ -101,6 +103,16 @@ function variablesFor(service: Service, environment: Environment): ReadonlyMap<s
   if (service === 'clock' && variables.get('JWP_PEERS')?.includes('://') === false)
     variables.delete('JWP_PEERS')
   return variables
+}
+
+/** Only a warning, since a flag or a variable is also the way to pass a secret that really looks like this. */
+function unexpandedSecrets(service: Service, given: GivenValues): string[] {
+  return serviceOptions[service].flatMap((option) => {
+    const { value, origin } = given.get(option.flag) ?? {}
+    return option.kind.isSecret && typeof value === 'string' && namesVariable(option, value)
+      ? `the secret in ${origin} looks like the name of a variable, and is used as it is: check the quotes around it`
+      : []
+  })
 }
 
 function exposedSecrets(service: Service, path: string, file: GivenValues): string[] {

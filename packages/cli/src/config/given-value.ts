@@ -28,7 +28,7 @@ export function valueOfText(option: Option, text: string): unknown {
   // The usual error quotes the value, and such a URL often carries credentials.
   const expected = option.kind === secretUrl ? secretUrl.complaint(text) : undefined
   if (expected !== undefined) throw new Error(`expected ${expected}`)
-  if (text === 'unlimited' && option.otherwise === text) return undefined
+  if (option.otherwise === 'unlimited' && text.toLowerCase() === 'unlimited') return undefined
   if (!isBoolean(option)) return readOption(option, text)
   const isOneOf = (words: readonly string[]): boolean => words.includes(text.toLowerCase())
   if (isOneOf(booleanWords.true) || isOneOf(booleanWords.false)) return isOneOf(booleanWords.true)

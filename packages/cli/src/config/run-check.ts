@@ -100,6 +100,8 @@ function rowsOf({ service, given, flags }: Configuration): Row[] {
 function shown(option: Option, value: unknown): string {
   if (option.kind.isSecret || isCommand(option)) return '(hidden)'
   if (isBoolean(option)) return String(value)
+  // A limits file has lifted the limit.
+  if (value === undefined) return 'unlimited'
   const text = option.kind.show(value)
   if (!/url>$/.test(option.kind.placeholder ?? '') || !/^https?:\/\//i.test(text)) return text
   return URL.canParse(text) ? `${new URL(text).origin}/(hidden)` : '(hidden)'

@@ -2,22 +2,32 @@
  * Reads a YAML or JSON file as editors and shells save it. Scalars stay text, so that `no`, `0123` and `1e3` are never
  * converted behind the caller's back, and every value keeps its line for error messages.
  */
-import { closeSync, openSync, readSync } from 'node:fs'
 import {
   isAlias,
   isMap,
+  isNode,
   isScalar,
   isSeq,
-  LineCounter,
-  parseDocument,
-  type Document,
+  visit,
+  type Alias,
   type Node,
   type Scalar,
-  type YAMLError,
   type YAMLMap,
 } from 'yaml'
 import { didYouMean } from '../argv/did-you-mean.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import { failureAt, interpretText, readBounded } from './text-file.js'
+import {
+  maxDepth,
+  parseWithin,
+  quoteIt,
+  tooDeep,
+  tooMany,
+  type ParsedYaml,
+  type YamlLimits,
+} from './yaml-syntax.js'
+
+export { failureAt }
 
 export type YamlValue = { readonly line: number } & (
   | { readonly type: 'empty' }
@@ -32,37 +42,42 @@ export interface YamlEntry {
   readonly value: YamlValue
 }
 
-const maxBytes = 16 * 1_048_576
-/** Aliases of aliases can expand a small file without bound. */
-const maxValues = 1_000_000
-const maxDepth = 32
+/** For the files that a running server rereads. */
+export const configLimits: YamlLimits = { mebibytes: 1, lines: 20_000, values: 20_000 }
+/** For ACL and retention files. The most rules that a cluster holds have about 45,000 keys and values. */
+export const ruleFileLimits: YamlLimits = { mebibytes: 16, lines: 100_000, values: 100_000 }
 
 /**
  * @param path `-` is standard input
+ * @param interpret turns the values into the result, and reports mistakes with `failureAt`
  * @throws CliFailure that names the file and the line
  */
-export function readYamlFile(path: string): YamlValue {
+export function readYamlFile<Result = YamlValue>(
+  path: string,
+  limits = configLimits,
+  interpret?: (root: YamlValue) => Result,
+): Result {
   let bytes: Buffer
   try {
-    bytes = readBounded(path)
+    bytes = readBounded(path, limits)
   } catch (error) {
     throw CliFailure.usage(`cannot read ${path}: ${(error as Error).message}`)
   }
-  return parseYaml(bytes, path)
+  return parseYaml(bytes, path, limits, interpret)
 }
 
 /** @throws CliFailure that names the file and the line */
-export function parseYaml(bytes: Uint8Array, path: string): YamlValue {
-  const lineCounter = new LineCounter()
-  // Pretty errors quote the source, which may hold secrets.
-  const document = parseDocument(decode(bytes), { schema: 'failsafe', lineCounter, prettyErrors: false })
-  const [error] = [...document.errors, ...document.warnings]
-  if (error !== undefined) throw failureAt(path, lineCounter.linePos(error.pos[0]).line, ...explain(error))
-  return new Conversion(document, lineCounter, path).valueOf(document.contents, 1, 0)
+export function parseYaml<Result = YamlValue>(
+  bytes: Uint8Array,
+  path: string,
+  limits = ruleFileLimits,
+  interpret = (root: YamlValue): Result => root as Result,
+): Result {
+  return interpretText(bytes, path, limits, (text) => {
+    const parsed = parseWithin(text, path, limits)
+    return interpret(new Conversion(parsed, path, limits).valueOf(parsed.document.contents, 1, 0))
+  })
 }
-
-export const failureAt = (path: string, line: number, message: string, advice?: string): CliFailure =>
-  CliFailure.usage(`${path === '-' ? 'standard input' : path}, line ${line}: ${message}`, advice)
 
 /** @param advice shown if no known key is similar */
 export function unknownKey(
@@ -81,82 +96,37 @@ export function unknownKey(
   )
 }
 
-function readBounded(path: string): Buffer {
-  const file = path === '-' ? 0 : openSync(path, 'r')
-  try {
-    const chunks: Buffer[] = []
-    for (let total = 0; total <= maxBytes;) {
-      const chunk = Buffer.allocUnsafe(65_536)
-      const count = readSync(file, chunk)
-      if (count === 0) return Buffer.concat(chunks)
-      chunks.push(Buffer.from(chunk.subarray(0, count)))
-      total += count
-    }
-    throw new Error('it is larger than 16 MiB')
-  } finally {
-    if (file !== 0) closeSync(file)
-  }
-}
-
-/** UTF-16 is recognised by its byte order mark, or by the zero byte in the first character. */
-function decode(bytes: Uint8Array): string {
-  const [first, second] = bytes
-  const isLittleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0)
-  const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== undefined)
-  const swapped = isBigEndian ? Buffer.from(bytes.subarray(0, bytes.length & ~1)).swap16() : bytes
-  const text = new TextDecoder(isLittleEndian || isBigEndian ? 'utf-16le' : 'utf-8').decode(swapped)
-  // DOS tools end a file with Ctrl-Z.
-  return (text.endsWith('\x1a') ? text.slice(0, -1) : text).replace(/^\ufeff+/, '').replace(/\r\n?/g, '\n')
-}
-
-const quoteIt = "put the value in single quotes, such as '#'"
-
-function explain({ code, message }: YAMLError): [message: string, advice?: string] {
-  switch (code) {
-    case 'DUPLICATE_KEY':
-      return ['this key appears twice', 'remove one of the two']
-    case 'MULTIPLE_DOCS':
-      return ['a second YAML document begins here', 'remove the line "---"']
-    case 'TAB_AS_INDENT':
-      return ['YAML cannot be indented with tabs', 'indent with spaces']
-    case 'BAD_DQ_ESCAPE':
-      return ['invalid backslash escape in double quotes', "use single quotes, such as 'C:\\jwp'"]
-    case 'TAG_RESOLVE_FAILED':
-      return ['a value begins with "!", which YAML reads as a tag', quoteIt]
-    case 'BAD_ALIAS':
-      return ['a value begins with "*" or "&", which YAML reads as an alias or an anchor', quoteIt]
-    case 'BAD_SCALAR_START':
-      return ['a value begins with a character that YAML reserves', quoteIt]
-    case 'BLOCK_AS_IMPLICIT_KEY':
-    case 'MULTILINE_IMPLICIT_KEY':
-      return ['expected one "key: value" per line', 'check the indentation, and put a space after each colon']
-    default:
-      // Some messages end with a quotation of the source.
-      return [`invalid YAML: ${message.replace(/: .*/s, '')}`, 'check the indentation, quotes and brackets']
-  }
-}
-
 /** Turns a parsed document into plain values, and resolves aliases and merge keys. */
 class Conversion {
+  /** The library's `Alias.resolve` searches the whole document each time. */
+  readonly #targets = new Map<Alias, Node | undefined>()
+  /** Aliases can expand a small file without bound, so the limits apply to the result too. */
   #values = 0
+  #characters = 0
 
   constructor(
-    private readonly document: Document,
-    private readonly lineCounter: LineCounter,
+    private readonly parsed: ParsedYaml,
     private readonly path: string,
-  ) {}
+    private readonly limits: YamlLimits,
+  ) {
+    const anchors = new Map<string, Node>()
+    visit(parsed.document, (_key, node) => {
+      if (isAlias(node)) this.#targets.set(node, anchors.get(node.source))
+      else if (isNode(node) && node.anchor !== undefined) anchors.set(node.anchor, node)
+    })
+  }
 
   /** @param parentLine the line of a value that is absent */
   valueOf(node: unknown, parentLine: number, depth: number): YamlValue {
     const offset = (node as Node | null)?.range?.[0]
-    const line = offset === undefined ? parentLine : this.lineCounter.linePos(offset).line
-    if (++this.#values > maxValues || depth > maxDepth)
-      throw failureAt(this.path, line, 'the file has too many or too deeply nested values')
+    const line = offset === undefined ? parentLine : this.parsed.lineAt(offset)
+    if (depth > maxDepth) throw failureAt(this.path, line, tooDeep)
     if (isAlias(node)) {
-      const target = node.resolve(this.document)
+      const target = this.#targets.get(node)
       if (target !== undefined) return this.valueOf(target, line, depth + 1)
       throw failureAt(this.path, line, 'a value begins with "*", which YAML reads as an alias', quoteIt)
     }
+    if (++this.#values > this.limits.values) throw failureAt(this.path, line, tooMany(this.limits))
     if (isSeq(node))
       return { type: 'list', line, items: node.items.map((item) => this.valueOf(item, line, depth + 1)) }
     if (isMap(node)) return { type: 'map', line, entries: this.#entriesOf(node, line, depth) }
@@ -164,19 +134,31 @@ class Conversion {
   }
 
   #entriesOf(map: YAMLMap, mapLine: number, depth: number): YamlEntry[] {
-    const own = map.items.map((pair): YamlEntry => {
+    const own = new Map<string, YamlEntry>()
+    for (const pair of map.items) {
       const key = this.valueOf(pair.key, mapLine, depth + 1)
-      if (key.type !== 'text') throw failureAt(this.path, key.line, 'expected a key before the colon')
-      return { key: key.text, line: key.line, value: this.valueOf(pair.value, key.line, depth + 1) }
-    })
-    const merge = own.find(({ key }) => key === '<<')
-    if (merge?.value.type !== 'map') return own
-    const keys = new Set(own.map(({ key }) => key))
-    return [...merge.value.entries.filter(({ key }) => !keys.has(key)), ...own.filter((it) => it !== merge)]
+      const { line } = key
+      if (key.type !== 'text') throw failureAt(this.path, line, 'expected a key before the colon')
+      if (own.has(key.text))
+        throw failureAt(this.path, line, 'this key appears twice', 'remove one of the two')
+      own.set(key.text, { key: key.text, line, value: this.valueOf(pair.value, line, depth + 1) })
+    }
+    const merge = own.get('<<')?.value
+    const sources = merge?.type === 'list' ? merge.items : [merge]
+    if (!sources.every((source) => source?.type === 'map')) return [...own.values()]
+    own.delete('<<')
+    // The map's own keys win, and then those of the earlier source.
+    const merged = new Map<string, YamlEntry>()
+    for (const entry of sources.flatMap(({ entries }) => entries))
+      if (!own.has(entry.key) && !merged.has(entry.key)) merged.set(entry.key, entry)
+    return [...merged.values(), ...own.values()]
   }
 
   #scalarOf({ value, type, anchor }: Scalar, line: number): YamlValue {
     const text = typeof value === 'string' ? value : ''
+    const { mebibytes } = this.limits
+    if ((this.#characters += text.length) > mebibytes * 1_048_576)
+      throw failureAt(this.path, line, `aliases expand the file to more than ${mebibytes} MiB`)
     if (text.includes('\ufffd'))
       throw failureAt(this.path, line, 'this line is not valid UTF-8', 'save the file as UTF-8')
     if (type !== 'PLAIN') return { type: 'text', line, text }
@@ -185,6 +167,7 @@ class Conversion {
     if (/^[\u2018-\u201f]/.test(text))
       throw failureAt(this.path, line, 'YAML does not know typographic quotes', `use ' or "`)
     // YAML does not count a no-break space, as pasted from a web page, as white space.
+    if (/\s#/.test(text)) throw failureAt(this.path, line, 'the comment would become part of the value')
     const trimmed = text.trim()
     return /^(|~|null|Null|NULL)$/.test(trimmed)
       ? { type: 'empty', line }

@@ -1,6 +1,6 @@
 /** The file of `jwp access export` and `jwp access apply`. Its keys are those of the operator API. */
-import { accessKinds, maxAccessRules, presenceFilter, whyNobody, whyNoRule } from '@jwp/protocol'
-import { isSysFilter } from '@jwp/protocol/internal'
+import { accessKinds, maxAccessRules, presenceFilter, whyNoRule } from '@jwp/protocol'
+import { isSysFilter, principalText, readPrincipal } from '@jwp/protocol/internal'
 import { choice, toggle } from '@jwp/protocol/options'
 import { valueOfText } from '../config/given-value.js'
 import { hasPlaceholders, needsLiteralFlag, ruleKey, type AclRule } from './acl-rule.js'
@@ -14,8 +14,8 @@ export const aclFormat: RuleFormat<AclRule> = {
   keyOf: ruleKey,
   read: readRule,
   write(rule) {
-    const { verdict, may, filter, who } = rule
-    return { verdict, may, filter, who, literal: needsLiteralFlag(rule) || undefined }
+    const { verdict, may, filter } = rule
+    return { verdict, may, filter, who: principalText(rule), literal: needsLiteralFlag(rule) || undefined }
   },
 }
 
@@ -23,7 +23,7 @@ function readRule(fields: Fields): AclRule {
   const verdict = fields.required('verdict', (text) => choice('allow', 'deny').read(text))
   const may = fields.required('may', (text) => choice(...accessKinds).read(text))
   // Unlike --who, this key has no default. Otherwise deleting its line by accident would apply the rule to everyone.
-  const who = fields.required('who', checkedBy(whyNoSubject))
+  const who = fields.required('who', (text) => readPrincipal(text, { may, verdict }))
   const isLiteral = fields.optional('literal', (text) => valueOfText(literalOption, text)) === true
   const filter = fields.required(
     'filter',
@@ -34,9 +34,6 @@ function readRule(fields: Fields): AclRule {
 }
 
 const literalOption = { flag: 'literal', kind: toggle, help: '' }
-
-const whyNoSubject = (who: string): string | undefined =>
-  who.length > 1_024 ? 'the user name is too long' : whyNobody(who)
 
 /**
  * Rejects the server's internal spelling of a system or presence filter, which starts with `$session/`. The server

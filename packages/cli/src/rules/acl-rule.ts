@@ -1,5 +1,6 @@
 /** An ACL rule as the operator API lists and accepts it. */
 import { whyNoRule, type AccessKind, type Verdict } from '@jwp/protocol'
+import { principalText } from '@jwp/protocol/internal'
 
 export interface AclRule {
   readonly who: string
@@ -15,7 +16,7 @@ export const ruleKey = ({ who, may, filter, literal = false }: AclRule): string 
 
 /** The arguments of `jwp access` that create the rule. */
 export const ruleText = (rule: AclRule): string =>
-  `${rule.verdict} ${rule.may} ${rule.filter} --who ${rule.who}${needsLiteralFlag(rule) ? ' --literal' : ''}`
+  `${rule.verdict} ${rule.may} ${rule.filter} --who ${principalText(rule)}${needsLiteralFlag(rule) ? ' --literal' : ''}`
 
 /**
  * Whether creating this rule needs `--literal`. That includes a filter with text such as %u: the server accepts it only

@@ -1,10 +1,13 @@
 /** Reads and changes a cluster's ACL rules through the operator API. */
 import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { OperatorClient } from '../access/operator-answer.js'
+import { failureAt } from '../config/yaml-file.js'
 import { aclFormat } from './acl-file.js'
 import { planAcl } from './acl-plan.js'
 import { hasPlaceholders, needsLevel4, ruleText, type AclRule } from './acl-rule.js'
 import { itemOf } from './changes.js'
+import { ListedUsers } from './listed-users.js'
+import { valuesIn } from './rule-file.js'
 import type { RuleStore } from './rule-store.js'
 
 export const aclStore = (server: OperatorClient, by: string): RuleStore<AclRule> => ({
@@ -12,11 +15,18 @@ export const aclStore = (server: OperatorClient, by: string): RuleStore<AclRule>
   describe: ruleText,
   plan: planAcl,
   levelOf: (rule) => (rule.filter === clientsTopic ? levelSix : needsLevel4(rule) ? 4 : 1),
+  async checkFile(root, path) {
+    const users = new ListedUsers(server)
+    for (const { text, line } of valuesIn(root, aclFormat, 'who')) {
+      const whyNot = await users.whyNot(text)
+      if (whyNot !== undefined) throw failureAt(path, line, `who: ${whyNot}`)
+    }
+  },
   list: () => listRules(server),
   commit(change) {
     const rule = itemOf(change)
     const verdict = change.after?.verdict ?? 'default'
-    return server.ask('/access', { ...rule, verdict, literal: !hasPlaceholders(rule), by })
+    return server.ask('/access', { ...rule, verdict, literal: !hasPlaceholders(rule), exact: true, by })
   },
 })
 

@@ -16,7 +16,7 @@ export const retentionFormat: RuleFormat<Policy> = {
       filter: fields.required('filter', checkedBy(whyNoRetentionFilter)),
       ageMs: fields.optional('age', limitOf(policyAge)),
       messages: fields.optional('messages', (text) =>
-        text === 'unlimited' ? unlimited : limitOf(count('messages'))(text),
+        text.toLowerCase() === 'unlimited' ? unlimited : limitOf(count('messages'))(text),
       ),
       bytes: fields.optional('bytes', limitOf(policyBytes)),
     }

@@ -40,6 +40,17 @@ export function rulesIn<Item>(root: YamlValue, path: string, format: RuleFormat<
   return items
 }
 
+/** The values of one key in all items of a valid file. */
+export function valuesIn<Item>(
+  root: YamlValue,
+  format: RuleFormat<Item>,
+  key: string,
+): { readonly text: string; readonly line: number }[] {
+  return listIn(root, '', format)
+    .flatMap((item) => (item.type === 'map' ? item.entries : []))
+    .flatMap(({ key: its, value }) => (its === key && value.type === 'text' ? value : []))
+}
+
 function listIn<Item>(
   root: YamlValue,
   path: string,

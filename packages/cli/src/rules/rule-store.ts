@@ -1,3 +1,4 @@
+import type { YamlValue } from '../config/yaml-file.js'
 import type { Change, RuleSet } from './changes.js'
 import type { RuleFormat } from './rule-file.js'
 
@@ -9,6 +10,8 @@ export interface RuleStore<Item> {
   plan(current: RuleSet<Item>, desired: RuleSet<Item>): Change<Item>[][]
   /** The feature level that the item needs. */
   levelOf(item: Item): number
+  /** Checks a valid file against the cluster. @throws CliFailure that names the line */
+  checkFile?(root: YamlValue, path: string): Promise<void>
   list(): Promise<Item[]>
   /** Resolves with the log index once the change is committed. */
   commit(change: Change<Item>): Promise<{ index: number }>

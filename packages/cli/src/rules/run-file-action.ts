@@ -1,7 +1,7 @@
 /** The actions `export` and `apply` of `jwp access` and `jwp retention`. */
 import { visibleText } from '@jwp/protocol'
 import type { OperatorClient } from '../access/operator-answer.js'
-import { readYamlFile } from '../config/yaml-file.js'
+import { readYamlFile, ruleFileLimits } from '../config/yaml-file.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { warnIfLiteral } from '../options/literal-filter.js'
 import { print, printJson } from '../terminal/print.js'
@@ -31,7 +31,8 @@ export async function runFileAction<Item extends { readonly filter: string }>(
     return print(ruleFileText(setOf(items, format.keyOf), format))
   }
   if (path === undefined) throw CliFailure.usage('"apply" requires a file, or - for standard input')
-  const desired = rulesIn(readYamlFile(path), path, format)
+  const [root, desired] = readYamlFile(path, ruleFileLimits, (it) => [it, rulesIn(it, path, format)] as const)
+  await store.checkFile?.(root, path)
   const current = setOf(await store.list(), format.keyOf)
   const changes = changesBetween(current, desired)
   for (const { before, after } of changes) if (before === undefined) warnIfLiteral(after!.filter)

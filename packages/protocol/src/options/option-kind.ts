@@ -1,6 +1,7 @@
 /** The value types of options: how each is parsed, validated and formatted. */
 import { maxHostLength, maxSecretBytes } from '../limits.js'
 import { readAmount, showAmount, sizeUnits, timeUnits, type AmountUnits } from './amounts.js'
+import { keywordOf } from './keywords.js'
 
 export interface OptionKind<Value> {
   /** Shown after the flag in `--help`, such as `<time>`. Undefined for a boolean flag without a value. */
@@ -213,9 +214,10 @@ export function choice<const Word extends string>(...choices: readonly Word[]): 
     unit: undefined,
     choices,
     read: (typed) => {
-      if (!isOneOf(choices, typed))
-        throw new Error(`expected one of ${choices.join(', ')}, not ${JSON.stringify(typed)}`)
-      return typed
+      const word = keywordOf(choices, typed)
+      if (word === undefined)
+        throw new Error(`expected one of ${choices.join(', ')}, not ${shownBriefly(typed)}`)
+      return word
     },
     complaint: (value) => (isOneOf(choices, value) ? undefined : `one of ${choices.join(', ')}`),
     show: (value) => value,
@@ -242,7 +244,7 @@ export const onOff: OptionKind<boolean> = {
   placeholder: 'on|off',
   unit: undefined,
   choices: ['on', 'off'],
-  read: (typed) => typed === 'on',
+  read: (typed) => choice('on', 'off').read(typed) === 'on',
   complaint: trueOrFalse,
   show: (value) => (value ? 'on' : 'off'),
 }

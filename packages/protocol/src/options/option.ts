@@ -2,6 +2,7 @@
  * The single definition of an option. Flags, environment variables, `--help`, the docs, validation and the cores'
  * options are all derived from it.
  */
+import { withOddSpace } from './odd-spaces.js'
 import { shownBriefly, type OptionKind } from './option-kind.js'
 
 export interface Option<Value = unknown> {
@@ -107,7 +108,13 @@ function defaultOf({ default: value, kind }: Option): unknown {
 
 /** @throws Error that says what was expected instead of this text */
 export function readOption<Value>(option: Option<Value>, text: string): Value {
-  const value = option.kind.read(text)
+  let value: Value
+  try {
+    value = option.kind.read(text)
+  } catch (error) {
+    if (error instanceof Error) error.message = withOddSpace(error.message, text)
+    throw error
+  }
   const range = outOfRange(option, value)
   if (range !== undefined) throw new Error(`${range}, not ${text}`)
   return value

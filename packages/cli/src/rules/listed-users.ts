@@ -1,0 +1,36 @@
+/** Tells a list of users, such as `user:lamp, door`, from one name with a comma, by asking which users exist. */
+import { visibleText } from '@jwp/protocol'
+import { listedNames, listOfUsers } from '@jwp/protocol/internal'
+import { RequestRejected, type OperatorClient } from '../access/operator-answer.js'
+import { printWarning } from '../terminal/print.js'
+
+export class ListedUsers {
+  readonly #checked = new Set<string>()
+
+  constructor(private readonly server: OperatorClient) {}
+
+  /** Warns if the doubt remains, as it does for the users of certificates and providers, who are not registered. */
+  async whyNot(typed: string): Promise<string | undefined> {
+    const names = listedNames(typed)
+    if (names === undefined || this.#checked.has(typed)) return undefined
+    this.#checked.add(typed)
+    const { whole: name, parts } = names
+    if (await this.#isUser(name)) return undefined
+    for (const part of parts) if (await this.#isUser(part)) return listOfUsers(part)
+    const shown = visibleText(JSON.stringify(name))
+    printWarning(
+      `${shown} is taken as one user name: write a rule for each user, or user:${shown} if it is one`,
+    )
+    return undefined
+  }
+
+  async #isUser(name: string): Promise<boolean> {
+    try {
+      await this.server.ask(`/users?name=${encodeURIComponent(name)}`)
+      return true
+    } catch (error) {
+      if (error instanceof RequestRejected && error.status === 404) return false
+      throw error
+    }
+  }
+}
