@@ -73,3 +73,8 @@ test('aliases of aliases cannot expand a file beyond the limit on values', (t) =
   const levels = Array.from({ length: 9 }, (_, k) => `- &a${k + 1} [${`*a${k}, `.repeat(9)}]`)
   t.throws(() => parsed(['- &a0 x', ...levels].join('\n')), { message: /more than 100000 keys and values/ })
 })
+
+test('a Markdown fence or a JavaScript comment at the start of a file is named', (t) => {
+  t.throws(() => parsed('\n```yaml\na: 1\n```'), { message: /line 2: .*Markdown code fence/ })
+  t.throws(() => parsed('// rules\n{"a": 1}'), { message: /line 1: a comment begins with #/ })
+})

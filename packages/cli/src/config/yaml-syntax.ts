@@ -21,6 +21,7 @@ export interface ParsedYaml {
 
 /** @throws CliFailure that names the line */
 export function parseWithin(text: string, path: string, limits: YamlLimits): ParsedYaml {
+  checkStart(text, path)
   const lineCounter = new LineCounter()
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line
   const parser = new Parser(lineCounter.addNewLine)
@@ -57,6 +58,15 @@ export function parseWithin(text: string, path: string, limits: YamlLimits): Par
     'a second YAML document begins here',
     'remove the line "---"',
   )
+}
+
+/** What comes with text that is copied from a page or an editor, and would otherwise get a puzzling error. */
+function checkStart(text: string, path: string): void {
+  const start = text.trimStart()
+  const line = text.slice(0, text.length - start.length).split('\n').length
+  if (start.startsWith('```'))
+    throw failureAt(path, line, 'the file begins with a Markdown code fence', 'remove the lines with ```')
+  if (/^\/[/*]/.test(start)) throw failureAt(path, line, 'a comment begins with #, also in JSON')
 }
 
 const keysIn = (token: CST.Token | undefined): number =>
