@@ -42,20 +42,23 @@ export const suites = {
       nginx: 'nginx-light libnginx-mod-stream',
       openssl: 'openssl',
       pgrep: 'procps',
+      // It includes promtool.
+      prometheus: 'prometheus',
       '/usr/lib/python3/dist-packages/paho/mqtt': 'python3-paho-mqtt',
       'redis-server': 'redis-server',
       script: 'bsdutils',
       'systemd-analyze': 'systemd',
     },
   },
-  /** The tests that depend on Node's sockets and HTTP server. `.ci/full` repeats them on Node 24 and 26. */
+  /** The tests that depend on Node's sockets, HTTP server and system calls. `.ci/full` repeats them on Node 24 and 26. */
   runtime: {
     files: [
       'packages/{lines,transport}/test/dist/**/*.test.js',
       'packages/server/test/dist/**/{http,sse,web-socket}*.test.js',
       'test/dist/scenarios/{j[1-8],f1,d1,m3,http}*.test.js',
+      'test/dist/deploy/systemd.system.test.js',
     ],
-    programs: { curl: 'curl' },
+    programs: { curl: 'curl', pgrep: 'procps', 'systemd-analyze': 'systemd' },
   },
 }
 
