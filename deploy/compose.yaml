@@ -2,7 +2,8 @@
 # Then: npx jwp client -rp 3781. See docs/operate/deployment.md.
 x-server: &server
   image: jwp
-  restart: on-failure
+  # "on-failure" would not start a container after a reboot.
+  restart: unless-stopped
   configs: [{ source: server, target: /etc/jwp/server.yaml }]
   depends_on:
     clock: { condition: service_healthy }
@@ -26,7 +27,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Dockerfile
-    restart: on-failure
+    restart: unless-stopped
     command: [clock, -lp, '3779', --data, /data]
     healthcheck:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:3779/healthz').then((r) => process.exit(r.ok ? 0 : 1))"]

@@ -96,9 +96,13 @@ spec:
             tcpSocket: { port: 3779 }
             initialDelaySeconds: 10
           volumeMounts:
+            - { name: secret, mountPath: /etc/jwp-secret, readOnly: true }
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
       volumes:
+        # Each key of the Secret is a file, such as a token or a TLS key. 288 is mode 0440: JWP refuses the default,
+        # 0644, and reads the files as a member of fsGroup.
+        - { name: secret, secret: { secretName: jwp, defaultMode: 288 } }
         - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata: { name: data }
@@ -198,13 +202,19 @@ spec:
               exec: { command: [sleep, '3'] }
           volumeMounts:
             - { name: config, mountPath: /etc/jwp, readOnly: true }
+            - { name: secret, mountPath: /etc/jwp-secret, readOnly: true }
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
       volumes:
         - { name: config, configMap: { name: jwp } }
+        # Each key of the Secret is a file, such as a token or a TLS key. 288 is mode 0440: JWP refuses the default,
+        # 0644, and reads the files as a member of fsGroup.
+        - { name: secret, secret: { secretName: jwp, defaultMode: 288 } }
         - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
-        resources: { requests: { storage: 10Gi } }
+        # The default limits need 11 GiB: 10 GiB of history, twice the log's 256 MiB, and 512 MiB that stay free. The
+        # rest is for accounts, sessions and the file system itself.
+        resources: { requests: { storage: 12Gi } }

@@ -120,6 +120,20 @@ test('the Compose services use consistent host names, volumes and configuration'
   )
 })
 
+test('every Compose service starts again after a reboot', (t) => {
+  const { services } = parse(read('deploy/compose.yaml'), { merge: true }) as {
+    services: Record<string, { restart: string }>
+  }
+  for (const [name, { restart }] of Object.entries(services)) t.is(restart, 'unless-stopped', name)
+})
+
+test('the image uses one of the newer versions of Node that .ci/full tests', (t) => {
+  const tested = /^node_versions=\((.*)\)$/m.exec(read('.ci/full'))![1]!.split(' ')
+  const used = Array.from(read('deploy/Dockerfile').matchAll(/^FROM node:(\d+)/gm), ([, version]) => version!)
+  t.deepEqual(used, [used[0], used[0]])
+  t.true(tested.includes(used[0]!), used[0])
+})
+
 test('the configuration files pass jwp config check without a warning', (t) => {
   const files = {
     'systemd/server.yaml': 'server',

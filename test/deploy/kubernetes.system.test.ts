@@ -3,7 +3,7 @@
  * the cluster's DNS.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -16,6 +16,7 @@ import { RealCluster } from '../support/real-cluster.js'
 interface Container {
   readonly command: readonly string[]
   readonly env: readonly { readonly name: string; readonly value?: string }[]
+  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[]
   readonly resources: Record<'limits' | 'requests', Readonly<Record<string, string>>>
   readonly livenessProbe: { readonly httpGet: { readonly path: string } }
   readonly readinessProbe: { readonly httpGet: { readonly path: string } }
@@ -27,12 +28,22 @@ interface Manifest {
   readonly data: Readonly<Record<string, string>>
   readonly spec: {
     readonly template: {
-      readonly spec: { readonly containers: readonly Container[]; readonly volumes: readonly object[] }
+      readonly spec: {
+        readonly containers: readonly Container[]
+        readonly volumes: readonly {
+          readonly name: string
+          readonly secret?: { readonly defaultMode?: number }
+        }[]
+      }
     }
+    readonly volumeClaimTemplates: readonly {
+      readonly spec: { readonly resources: { readonly requests: { readonly storage: string } } }
+    }[]
   }
 }
 
 const root = new URL('../../../', import.meta.url)
+const jwp = fileURLToPath(new URL('packages/cli/bin/jwp.js', root))
 const manifests = parseAllDocuments(readFileSync(new URL('deploy/kubernetes.yaml', root), 'utf8')).map(
   (each) => each.toJS() as Manifest,
 )
@@ -50,7 +61,8 @@ test('all pods pass the Pod Security level restricted, and their heaps fit their
       JSON.stringify(pod),
       /"(host(Network|PID|IPC|Path|Port)|privileged|add|sysctls|initContainers)"/,
     )
-    for (const volume of pod.volumes) t.regex(Object.keys(volume).join(), /^name,(emptyDir|configMap)$/)
+    for (const volume of pod.volumes)
+      t.regex(Object.keys(volume).join(), /^name,(emptyDir|configMap|secret)$/)
     for (const container of pod.containers) {
       t.like(container, {
         securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
@@ -79,6 +91,43 @@ test('clients reach only ready pods, which are spread out and evicted one at a t
   })
 })
 
+test("a server's volume has room for the default limits", (t) => {
+  const help = spawnSync(process.execPath, [jwp, 'server', '--help'], { encoding: 'utf8' }).stdout
+  const bytesOf = (text: string): number => {
+    const [, amount, unit] = /(\d+)([MG])i/.exec(text)!
+    return Number(amount) * 2 ** (unit === 'G' ? 30 : 20)
+  }
+  const defaultOf = (flag: string): number => bytesOf(help.split(`${flag}=`)[1]!.split('(default:')[1]!)
+  const needed =
+    defaultOf('--history-bytes') + 2 * defaultOf('--retention-bytes') + defaultOf('--history-min-free')
+  const { storage } = specOf('StatefulSet', 'jwp').volumeClaimTemplates[0]!.spec.resources.requests
+  // The file system takes a few per cent.
+  t.true(0.95 * bytesOf(storage) >= needed, `${storage} for ${needed} bytes`)
+})
+
+test("a server accepts a token from the Secret's volume, which every pod mounts with the same mode", async (t) => {
+  const modes = ['jwp', 'jwp-clock'].map((name) => {
+    const pod = specOf('StatefulSet', name).template.spec
+    const volume = pod.volumes.find(({ secret }) => secret !== undefined)!
+    t.like(pod, { securityContext: { fsGroup: 1000 } })
+    t.like(
+      pod.containers[0]!.volumeMounts.find(({ name }) => name === volume.name),
+      { mountPath: '/etc/jwp-secret' },
+    )
+    return volume.secret!.defaultMode ?? 0o644
+  })
+  t.deepEqual(modes, [0o440, 0o440])
+  // As the kubelet lays a volume out.
+  const cluster = new RealCluster(t)
+  const inVolume = (path: string): string => join(cluster.folder, path)
+  mkdirSync(inVolume('..data'))
+  writeFileSync(inVolume('..data/http-token'), 'the-token-in-the-secret')
+  chmodSync(inVolume('..data/http-token'), modes[0]!)
+  symlinkSync('..data/http-token', inVolume('http-token'))
+  await cluster.startServer('a', undefined, ['--http-token-file', inVolume('http-token')])
+  t.is((await cluster.status('a'))?.role, 'root')
+})
+
 withMount(
   'pods are alive but not ready until all peers resolve, and an emptied first pod rejoins',
   async (t) => {
@@ -97,7 +146,7 @@ withMount(
       )
     writeFileSync(lookup, 'hosts: files\n')
     mkdirSync(bin)
-    symlinkSync(fileURLToPath(new URL('packages/cli/bin/jwp.js', root)), join(bin, 'jwp'))
+    symlinkSync(jwp, join(bin, 'jwp'))
     const port = await freePort()
     const startPod = (pod: number) => {
       const name = `jwp-${pod}`
