@@ -26,15 +26,15 @@ const neverMs = 2 ** 31 - 1
 export class MetricsRegistry {
   readonly #library = loadPromClient()
   readonly #registry = new this.#library.Registry()
-  readonly #refresh: () => void
+  readonly #refresh: () => unknown
 
   /**
    * Registers the version and the process metrics (`process_…`, `nodejs_…`).
    *
-   * @param refresh called before each scrape, so that all its values come from one instant
+   * @param refresh called and awaited before each scrape, so that all its values come from one instant
    * @throws Error if the library cannot be loaded
    */
-  constructor(refresh: () => void = () => undefined) {
+  constructor(refresh: () => unknown = () => undefined) {
     this.#refresh = refresh
     const descriptors = new OpenDescriptors()
     this.#library.collectDefaultMetrics({
@@ -112,7 +112,7 @@ export class MetricsRegistry {
   }
 
   async answer(): Promise<HttpAnswer> {
-    this.#refresh()
+    await this.#refresh()
     return { text: await this.#registry.metrics(), contentType: this.#registry.contentType }
   }
 }

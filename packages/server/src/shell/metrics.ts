@@ -4,7 +4,9 @@ import { lossCauses } from '@jwp/protocol/internal'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
 import type { RefusalCounts } from './refusal-log.js'
+import { withAllEvents } from './event-counts.js'
 import { describeGroups } from './group-metrics.js'
+import { describeLag, LagSampler, type CountLag } from './lag-metrics.js'
 
 export interface ShellCounters {
   readonly linesIn: number
@@ -36,9 +38,11 @@ interface Figures {
 }
 
 /** @throws Error if the metrics library cannot be loaded */
-export function serverMetrics(read: () => Snapshot): MetricsRegistry {
+export function serverMetrics(read: () => Snapshot, countLag: CountLag): MetricsRegistry {
   let now = read()
-  const registry = new MetricsRegistry(() => {
+  const lag = new LagSampler(countLag)
+  const registry = new MetricsRegistry(async () => {
+    await lag.refresh()
     now = read()
   })
   const figures: Figures = {
@@ -51,7 +55,7 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
     'jwp_events_total',
     'Events by name: orphaned, child-lost, clock-lost, entries-cut, late-timers, ...',
     'event',
-    () => now.counters.events,
+    () => withAllEvents(now.counters.events),
   )
   registry.counters(
     'jwp_login_failures_total',
@@ -67,6 +71,7 @@ export function serverMetrics(read: () => Snapshot): MetricsRegistry {
   )
   describeLog(figures)
   describeClients(figures)
+  describeLag(registry, () => lag.latest)
   describeGroups(registry, () => now.groups)
   describeQuotas(registry, () => now.status)
   describeLosses(registry, () => now.status)

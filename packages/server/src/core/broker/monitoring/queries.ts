@@ -10,6 +10,7 @@ import type {
 } from '@jwp/protocol/internal'
 import { listClients, type ClientSelection } from './clients/client-list.js'
 import { findHere, resolveClient, type Findings, type Lookup, type Match } from './clients/client-lookup.js'
+import { subscriberLag, type SubscriberLag } from './clients/subscriber-lag.js'
 import type { Job } from './job.js'
 import { loadReportOf, type LoadReport } from './load-report.js'
 import type { Page, PageRequest } from './paging.js'
@@ -66,6 +67,10 @@ export class Queries {
 
   load(after: LogIndex): Job<LoadReport> {
     return loadReportOf(this.needs, after)
+  }
+
+  subscriberLag(): Job<SubscriberLag> {
+    return subscriberLag(this.needs)
   }
 
   messages(request: MessageRequest): Job<MessagePage> {

@@ -107,7 +107,12 @@ export function* listClients(
 }
 
 /** Returns a cheap test that a client has no lag. Nearly all connections pass it. */
-function noLagTest({ outbox, streams, commit, presence }: QueryParts): (client: ClientState) => boolean {
+export function noLagTest({
+  outbox,
+  streams,
+  commit,
+  presence,
+}: QueryParts): (client: ClientState) => boolean {
   const backlogged = new Set(outbox.adapter?.backlogged())
   return (client) =>
     !backlogged.has(client.id) &&
