@@ -182,18 +182,21 @@ export class HttpServer {
   metrics(): MetricsRegistry {
     const { core, clients, hashCounters, refusals } = this.server
     if (this.#metrics !== undefined) return this.#metrics
-    this.#metrics = serverMetrics(() => ({
-      status: core().status(),
-      figures: core().figures(),
-      groups: core().groups(),
-      counters: {
-        ...clients.counters,
-        unsentBytes: clients.unsentBytes,
-        ...hashCounters(),
-        events: this.#eventCounts,
-        refusals,
-      },
-    }))
+    this.#metrics = serverMetrics(
+      () => ({
+        status: core().status(),
+        figures: core().figures(),
+        groups: core().groups(),
+        counters: {
+          ...clients.counters,
+          unsentBytes: clients.unsentBytes,
+          ...hashCounters(),
+          events: this.#eventCounts,
+          refusals,
+        },
+      }),
+      () => this.cluster.run(core().queries.subscriberLag()),
+    )
     return this.server.certificateExpiry.addTo(this.#metrics)
   }
 
