@@ -10,6 +10,7 @@ import { isLoopbackHost } from '@jwp/protocol'
 import { isFromThisMachine } from '@jwp/lines'
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { listLocalServers, type LocalServer } from '@jwp/server'
+import { linkProtocol } from '@jwp/transport/internal'
 import { announceContext } from '../context/active-context.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { dialTlsOf, type OperatorTls } from '../secrets/operator-tls.js'
@@ -150,8 +151,10 @@ function unsentRequest({ host, port, token, tls }: OperatorTarget, more: Request
   const options = { ...more, host, port, headers: { authorization: `Bearer ${token}` } }
   if (tls === undefined) return plainRequest(options)
   const { context, checksHost } = dialTlsOf(tls)
-  const secure = { secureContext: context, ...(!checksHost && { checkServerIdentity: () => undefined }) }
-  return tlsRequest({ ...options, ...secure })
+  // A member of the cluster asks for the cluster's certificate, also under a name that the public one covers. nginx
+  // needs the first protocol.
+  const asMember = { checkServerIdentity: () => undefined, ALPNProtocols: ['http/1.1', linkProtocol] }
+  return tlsRequest({ ...options, secureContext: context, ...(!checksHost && asMember) })
 }
 
 const inTheClear = ({ host, port }: OperatorTarget): CliFailure =>
