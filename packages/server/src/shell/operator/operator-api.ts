@@ -18,7 +18,7 @@ import type { OperatorAnswer, OperatorRequests } from './operator-requests.js'
 import type { ServerRelay } from './server-relay.js'
 
 /** The limit of a POST body. Its strings have limits of their own. */
-const maxBodyBytes = 16_384
+const defaultMaxBodyBytes = 16_384
 
 /** What a route may use of its server, once that has started. */
 export interface OperatorServer {
@@ -41,6 +41,8 @@ export interface OperatorRoute {
   ) => OperatorAnswer | Promise<OperatorAnswer>
   /** Handles POST with a JSON body. If it throws, the error's message is sent with status 400. */
   readonly change?: (body: Record<string, unknown>) => Promise<OperatorAnswer>
+  /** The limit of a POST body, if the route needs more than the default. */
+  readonly maxBodyBytes?: number
   /** Handles a GET with a long or endless response, which the handler writes itself. */
   readonly stream?: (query: URLSearchParams, response: ServerResponse) => void
 }
@@ -105,7 +107,7 @@ export class OperatorApi {
 }
 
 async function answerOf(
-  { read, change, stream }: OperatorRoute,
+  { read, change, stream, maxBodyBytes = defaultMaxBodyBytes }: OperatorRoute,
   request: IncomingMessage,
   response: ServerResponse,
   query: URLSearchParams,
