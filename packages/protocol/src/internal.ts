@@ -62,3 +62,10 @@ export { maxMqttPacketBytes, maxStoredBytes } from './stored-size.js'
 export { keywordOf } from './options/keywords.js'
 export { oddSpaceIn, withOddSpace } from './options/odd-spaces.js'
 export { listedNames, listOfUsers, principalText, readPrincipal, whyNoStoredPrincipal } from './principals.js'
+export {
+  maxBatchBytes,
+  maxSlowHashes,
+  maxUsersPerBatch,
+  type BatchCheck,
+  type CheckedUser,
+} from './user-batch.js'

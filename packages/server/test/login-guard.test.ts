@@ -164,12 +164,12 @@ test('successful logins do not count towards the throttle', (t) => {
   for (let i = 0; i < 50; i++) t.is(guarded.logIn(host, true), 'logged in as user ann')
 })
 
-test('the number of concurrent pending logins per address is limited', (t) => {
+test('logins beyond the limit per address wait for their turn, and registrations are refused', (t) => {
   const guarded = new Guarded()
   const jobs = [1, 2, 3].map(() => guarded.begin(host))
   t.true(jobs.every((job) => job !== undefined))
-  t.is(guarded.begin(host), undefined)
-  t.is(guarded.answer, 'not decided: too many logins from 192.0.2.1 at once (3 at most), try again')
+  t.is(guarded.begin(host, 'ann', 'waits'), undefined)
+  t.is(guarded.answer, '')
   const client = guarded.connect(host)
   guarded.send(client, { command: 'REGISTER', username: 'bob', secret: 'x' })
   t.is(
@@ -178,7 +178,57 @@ test('the number of concurrent pending logins per address is limited', (t) => {
   )
   t.not(guarded.begin(otherHost), undefined)
   guarded.server.turn({ type: 'secret-checked', job: jobs[0]!, ok: false })
-  t.not(guarded.begin(host), undefined, 'a slot is free again')
+  guarded.server.turn({ type: 'tick' })
+  t.like(
+    guarded.server.effects.find(({ type }) => type === 'check-secret'),
+    { secret: 'waits' },
+  )
+})
+
+test('a password that has just been checked passes the queue, but only once until it succeeds again', (t) => {
+  const guarded = new Guarded()
+  guarded.logIn(host, true)
+  const bob = { username: 'bob', secret: 'right' }
+  guarded.server.turn({ type: 'change-account', request: 1, change: { does: 'add', by: '', ...bob } })
+  const { job } = guarded.server.effects.find((effect) => effect.type === 'hash-secret')!
+  guarded.server.turn({ type: 'secret-hashed', job, salt: '22', verifier: '33' })
+  guarded.server.grant()
+  guarded.server.stored()
+  const started = Array.from({ length: 40 }, () => guarded.begin(trustedHost, 'bob'))
+  t.is(started.filter((each) => each !== undefined).length, 8)
+  t.not(guarded.begin(trustedHost), undefined)
+  t.is(
+    Array.from({ length: 40 }, () => guarded.begin(trustedHost)).filter((each) => each !== undefined).length,
+    24,
+  )
+})
+
+test('a burst of guesses at a random password is limited exactly, and needs no job', (t) => {
+  const guarded = new Guarded()
+  const change = {
+    does: 'add',
+    by: '',
+    username: 'lamp',
+    secret: 'right',
+    randomSalt: 'ab'.repeat(16),
+  } as const
+  guarded.server.turn({ type: 'change-account', request: 1, change })
+  guarded.server.grant()
+  guarded.server.stored()
+  const clients = Array.from({ length: 200 }, () => guarded.connect(host))
+  const effects = guarded.server.turn(
+    ...clients.map((client) => {
+      const value = { command: 'LOGIN', username: 'lamp', secret: `guess ${client}` }
+      return { type: 'client-line', client, value } as const
+    }),
+  )
+  t.false(effects.some(({ type }) => type === 'check-secret'))
+  const throttled = effects.filter(
+    (effect) => effect.type === 'client-refused' && /too many failed/.test(effect.info),
+  )
+  t.is(throttled.length, 190)
+  t.is(guarded.begin(host, 'lamp', 'right'), undefined, 'the throttle does not reveal the right password')
+  t.not(guarded.begin(otherHost, 'lamp', 'right'), undefined)
 })
 
 test('IPv6 addresses in the same /64 are throttled together', (t) => {

@@ -120,11 +120,12 @@ class Fixture extends ComponentFixture {
       ...{ numbered: this.numbered, welcome: this.welcome, log: this.log, outbox: this.outbox },
       streams: { isBlocked: () => this.isBlocked },
       loginGuard: {
-        whyNot: () => this.guardError,
+        whyThrottled: () => this.guardError,
         succeeded: () => undefined,
         failed: (_, username, isThere) =>
           this.calls.push(`failed at ${isThere ? 'a known' : 'an unknown'} name, ${username}`),
       },
+      loginQueue: { checked: () => undefined },
       authentication: {
         whyNot: () => undefined,
         isProven: () => false,

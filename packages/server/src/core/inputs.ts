@@ -9,6 +9,7 @@ import type {
 } from '@jwp/protocol'
 import type { RetentionChange } from './broker/retention/retention-changes.js'
 import type { AccessChange } from './broker/acl/access-changes.js'
+import type { NewAccount } from './broker/operators/account-additions.js'
 import type { AccountChange } from './broker/operators/account-changes.js'
 import type { Command } from './broker/common/commands.js'
 import type { Chunk } from './broker/history/values/chunk-store.js'
@@ -140,6 +141,13 @@ export type ServerInput =
   | { readonly type: 'end-trace'; readonly trace: number }
   /** An operator raises the cluster's feature level. Answered by `answer-operator`. */
   | { readonly type: 'raise-level'; readonly request: number; readonly level: number; readonly by?: string }
+  /** An operator adds a batch of accounts. Answered by `answer-operator`. */
+  | {
+      readonly type: 'add-accounts'
+      readonly request: number
+      readonly accounts: readonly NewAccount[]
+      readonly by: string
+    }
   /** An operator changes an account. Answered by `answer-operator`. */
   | { readonly type: 'change-account'; readonly request: number; readonly change: AccountChange }
 

@@ -21,6 +21,7 @@ import type { ServerOptions } from './options.js'
 import type { DrainProgress } from './broker/placement/draining.js'
 import { inspectionOf, statusOf, type Inspection } from './status.js'
 import type { TurnChanges } from './base/turn-changes.js'
+import type { AccountAdditions } from './broker/operators/account-additions.js'
 import type { Users } from './broker/operators/users.js'
 import { finish } from './broker/monitoring/job.js'
 import type { LoadReport } from './broker/monitoring/load-report.js'
@@ -102,6 +103,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   /** For `jwp users`. */
   get users(): Pick<Users, 'find' | 'findAll' | 'here' | 'names' | 'sessions'> {
     return this.#components.users
+  }
+
+  /** @internal For `jwp users add --from`. */
+  get accountAdditions(): Pick<AccountAdditions, 'hasFastHash' | 'room' | 'standingOf'> {
+    return this.#components.accountAdditions
   }
 
   /** @internal For `jwp clients`, `jwp topics` and the live page. */
@@ -328,6 +334,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.tracing.end(input.trace)
       case 'raise-level':
         return components.levelChanges.make(input.request, { level: input.level, by: input.by })
+      case 'add-accounts':
+        return components.accountAdditions.addBatch(input.request, input.accounts, input.by)
       case 'change-account':
         return components.accountChanges.make(input.request, input.change)
       case 'limits':

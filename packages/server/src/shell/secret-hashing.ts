@@ -6,6 +6,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import PQueue from 'p-queue'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
+import { isFastSalt } from '../core/broker/accounts/fast-hash.js'
 import { isReleasedTicket, isSameVerifier, verifierOf } from './passwords/scrypt.js'
 
 type Check = ServerEffectOf<'check-secret'>
@@ -17,8 +18,8 @@ const saltBytes = 16
  */
 const maxWaiting = 256
 /**
- * A request that has queued for this long, half the login timeout, is refused. Otherwise a temporarily slow machine
- * would hash only for clients that have given up, and no login would succeed.
+ * A new password that has queued for this long, half the login timeout, is refused. Otherwise a temporarily slow machine
+ * would hash only for clients that have given up, and no registration would succeed.
  */
 const longestWaitMs = 5_000
 /** The limit on cached passwords, at about 200 bytes each. */
@@ -50,14 +51,14 @@ export class SecretHashing {
 
   hash({ job, secret, salt: given }: ServerEffectOf<'hash-secret'>): void {
     const salt = given ?? randomBytes(saltBytes).toString('hex')
-    const hashed = this.#enqueue(async (): Promise<ServerInput> => {
+    const hash = async (): Promise<ServerInput> => {
       const verifier = (await this.#compute(secret, salt)).toString('hex')
       // Cache the password as correct only if it is a new one. If the caller supplied the salt, the password comes from
       // a login attempt and may be wrong.
       if (given === undefined) this.#keep(verifier, this.#macOf(verifier, secret))
       return { type: 'secret-hashed', job, salt, verifier, ticket: newTicket() }
-    })
-    this.#answer(job, hashed)
+    }
+    this.#answer(job, isFastSalt(salt) ? hash() : this.#enqueue(hash))
   }
 
   check(check: Check): void {
@@ -77,6 +78,8 @@ export class SecretHashing {
    */
   async #isCorrect(check: Check): Promise<boolean> {
     const { secret, verifier, ticket, isProven = false } = check
+    // A random password needs no cache, and would only evict those that do.
+    if (isProven && isFastSalt(check.salt)) return true
     const mac = this.#macOf(verifier, secret)
     const isKnown =
       isProven || this.#correctMacs.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
@@ -94,6 +97,8 @@ export class SecretHashing {
         async () =>
           this.#correctMacs.get(verifier) === mac ||
           isSameVerifier(await this.#compute(secret, salt), verifier),
+        // The core's login queue lets few checks through at a time, so they are never far behind.
+        Infinity,
       )
     const pending = this.#pending.get(mac)
     if (pending !== undefined) return (await pending) || hash()
@@ -110,7 +115,7 @@ export class SecretHashing {
   }
 
   #compute(password: string, salt: string): Promise<Buffer> {
-    this.#computed++
+    if (!isFastSalt(salt)) this.#computed++
     return verifierOf(password, salt)
   }
 
@@ -118,10 +123,10 @@ export class SecretHashing {
     return createHmac('sha256', this.#key).update(`${verifier} ${password}`).digest('base64')
   }
 
-  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(work: () => Promise<Result>, waitMs = longestWaitMs): Promise<Result> {
     const refuse = (): Promise<never> => Promise.reject(new Error('too many logins at once'))
     if (this.#queue.size >= maxWaiting) return refuse()
-    const untilMs = this.nowMs() + longestWaitMs
+    const untilMs = this.nowMs() + waitMs
     return this.#queue.add(() => (this.nowMs() > untilMs ? refuse() : work()))
   }
 

@@ -131,9 +131,15 @@ export class Clients {
     const { sessions, backpressure, loginGate, subscribing, catchingUp } = this.needs
     try {
       const command = decode(input, client)
+      if (command.type === 'login' && !wasHeld && this.needs.login.mustQueue(client, command.request))
+        return this.needs.login.enqueue(client, command.request, () =>
+          this.#run(client, command, () => command, true),
+        )
       if (loginGate.holds(client, command)) {
         const request = command.type === 'register' ? 'registration' : 'login'
-        return loginGate.wait(client, request, () => this.#run(client, command, () => command))
+        return loginGate.wait(client, request, () =>
+          this.#run(client, command, () => command, command.type === 'login'),
+        )
       }
       if (command.type === 'subscribe' && !wasHeld && subscribing.isAsking(client, command))
         return catchingUp.hold(

@@ -48,6 +48,7 @@ const sessionListenersOf = (broker: BrokerComponents): readonly SessionListener[
   broker.tracker,
   broker.capacity,
   broker.decisions,
+  broker.loginQueue,
   broker.readFlow,
   broker.streams,
   broker.replays,
@@ -72,6 +73,7 @@ const timedComponentsOf = (broker: BrokerComponents) => [
   broker.silence,
   broker.loginEnds,
   broker.decisions,
+  broker.loginQueue,
   broker.catchingUp,
   broker.barrier,
   broker.loginFlood,
@@ -109,6 +111,7 @@ const timedComponentsOf = (broker: BrokerComponents) => [
 /** The components whose deadlines can change in a turn that only carries messages. */
 const timedByTrafficOf = (broker: BrokerComponents) => [
   broker.barrier,
+  broker.loginQueue,
   broker.publisherOwners,
   broker.tracker,
   broker.fanOut,

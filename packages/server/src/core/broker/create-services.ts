@@ -19,6 +19,7 @@ import { createLogins, type Logins } from './logins/create-logins.js'
 import { Queries } from './monitoring/queries.js'
 import { Tracing } from './monitoring/tracing.js'
 import { SessionDeadlines } from './mqtt-sessions/session-deadlines.js'
+import { AccountAdditions } from './operators/account-additions.js'
 import { AccountChanges } from './operators/account-changes.js'
 import { ClientActions } from './operators/client-actions.js'
 import { Removals } from './operators/removals.js'
@@ -136,10 +137,12 @@ function createPublishing(state: BrokerState) {
 }
 
 function createOperatorServices(services: ClientServices) {
+  const accountAdditions = new AccountAdditions(services)
   return {
+    accountAdditions,
     accessChanges: new AccessChanges(services),
     retentionChanges: new RetentionChanges(services),
-    accountChanges: new AccountChanges(services),
+    accountChanges: new AccountChanges({ ...services, accountAdditions }),
     removals: new Removals(services),
     clientActions: new ClientActions(services),
     queries: new Queries(services),

@@ -1,17 +1,10 @@
 /** Operator routes for accounts and their permissions. */
-import {
-  accessKinds,
-  maxSecretBytes,
-  utf8Length,
-  verdictOf,
-  verdicts,
-  whyNoRule,
-  type AccessRow,
-} from '@jwp/protocol'
+import { accessKinds, verdictOf, verdicts, whyNoRule, type AccessRow } from '@jwp/protocol'
 import { shownRuleOf, type ServerInputOf } from '@jwp/server/core'
 import { withoutSecrets } from '../http-routes.js'
 import { lineIn, oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
+import { batchRoute, newSecretIn } from './user-batch-route.js'
 import type { OperatorAnswer } from './operator-requests.js'
 
 /** The rules of `jwp access`: GET lists them, POST changes one. */
@@ -77,7 +70,7 @@ function usersRoute({ core, clients, cluster, requests }: OperatorServer): Opera
 
 /** @throws Error if the body is invalid */
 function accountChangeFrom(body: Record<string, unknown>): ServerInputOf<'change-account'>['change'] {
-  const { username, does, secret } = body
+  const { username, does } = body
   if (typeof username !== 'string' || username === '') throw new Error('a user name is required')
   const by = operatorNameIn(body['by'])
   switch (does) {
@@ -89,12 +82,10 @@ function accountChangeFrom(body: Record<string, unknown>): ServerInputOf<'change
       return { username, by, does }
     case 'add':
     case 'passwd':
-      if (typeof secret !== 'string' || secret === '') throw new Error(`${does} requires the new password`)
-      if (utf8Length(secret) > maxSecretBytes) throw new Error(`a secret has at most ${maxSecretBytes} bytes`)
-      return { username, by, does, secret }
+      return { username, by, does, ...newSecretIn(body, does) }
     default:
       throw new Error('the action must be one of ban, unban, kick, passwd, delete, add')
   }
 }
 
-export const userRoutes = [accessRoute, usersRoute]
+export const userRoutes = [accessRoute, usersRoute, batchRoute]

@@ -5,6 +5,7 @@
  */
 import { accountOf, refusal, type RegisterBody, type Refusal } from '@jwp/protocol'
 import type { User } from '../accounts/directory.js'
+import { isFastSalt } from '../accounts/fast-hash.js'
 import { LoginInquiry, type Finding, type LoginInquiryNeeds } from './login-inquiry.js'
 import { whyNoName } from '../accounts/name-rules.js'
 import type { JobResult } from './jobs.js'
@@ -39,7 +40,16 @@ export interface Credentials {
   readonly undecided: (info: string) => void
 }
 
+/** As many as the shell's cache of correct passwords holds. */
+const maxRecent = 10_000
+
 export class Authentication {
+  /**
+   * The verifiers whose last check here has succeeded, oldest first: the shell has cached their passwords. The value
+   * says whether the next login may pass the queue.
+   */
+  readonly #recent = new Map<string, boolean>()
+
   constructor(private readonly needs: LoginParts & LoginInquiryNeeds) {}
 
   /** Rejects an invalid name without checking the password. */
@@ -60,6 +70,30 @@ export class Authentication {
     )
   }
 
+  hasFastHash(username: string): boolean {
+    return isFastSalt(this.needs.directory.find(username)?.salt ?? '')
+  }
+
+  /** Whether a check of this user's password will probably run scrypt. */
+  needsHash(username: string): boolean {
+    const user = this.needs.directory.find(username)
+    return user !== undefined && !this.#recent.has(user.verifier)
+  }
+
+  /** Whether the user's last check here has succeeded. It says so only once per success, or guesses could pass the queue. */
+  takeRecent(username: string): boolean {
+    const { verifier = '' } = this.needs.directory.find(username) ?? {}
+    if (this.#recent.get(verifier) !== true) return false
+    this.#recent.set(verifier, false)
+    return true
+  }
+
+  #noteResult({ salt, verifier }: User, isRight: boolean): void {
+    this.#recent.delete(verifier)
+    if (isRight && !isFastSalt(salt)) this.#recent.set(verifier, true)
+    if (this.#recent.size > maxRecent) this.#recent.delete(this.#recent.keys().next().value!)
+  }
+
   check(asked: Credentials): void {
     const { directory, provisional } = this.needs
     const user = directory.find(asked.username)
@@ -74,9 +108,10 @@ export class Authentication {
     const { username, isAlive, right, refused, undecided } = asked
     const isProven = this.isProven(asked)
     const checked = (result: JobResult): void => {
+      const isRight = result.type === 'secret-checked' && result.ok
+      this.#noteResult(user, isRight)
       if (!isAlive()) return
       if (result.type === 'job-failed') return undecided(result.info)
-      const isRight = result.type === 'secret-checked' && result.ok
       if (!isRight && !isLast) asked.failed(true)
       if (!isRight && (isLast || !this.#maySecretsChange)) refused(wrongPassword(username))
       else if (!isRight) this.#askLog(asked, user)

@@ -9,6 +9,7 @@ import { Jobs, type JobEffect } from './jobs.js'
 import { Login } from './login.js'
 import { LoginFlood } from './login-flood.js'
 import { LoginGuard } from './login-guard.js'
+import { LoginQueue } from './login-queue.js'
 import { LoginRenewal } from './login-renewal.js'
 import { NumberedSessions, type NumberedSessionsNeeds } from './numbered-sessions.js'
 import { Registration } from './registration.js'
@@ -27,7 +28,8 @@ export function createLogins(
   },
 ) {
   const components = {
-    jobs: new Jobs(needs.outbox),
+    jobs: new Jobs(needs),
+    loginQueue: new LoginQueue(needs),
     loginFlood: new LoginFlood(needs),
     loginGuard: new LoginGuard(needs),
     tickets: new Tickets(needs),

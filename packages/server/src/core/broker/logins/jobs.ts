@@ -1,5 +1,8 @@
 /** Asynchronous work done by the shell: hashing and external authentication. Each job is answered once. */
+import type { Platform } from '@jwp/protocol'
 import type { AccountQuestion, AccountAnswer } from '../accounts/account-answer.js'
+import { fastVerifierOf, isFastSalt } from '../accounts/fast-hash.js'
+import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import type { Effects } from '../../base/outbox.js'
 
 export type JobResult =
@@ -34,7 +37,7 @@ export type JobEffect =
       readonly verifier: string
       /** The client's ticket. One issued by release 2d5258b8 may save hashing the password; any other is ignored. */
       readonly ticket?: string | undefined
-      /** The client's ticket has proved that the secret is right. */
+      /** The client's ticket or the fast hash has proved that the secret is right. The job only yields a new ticket. */
       readonly isProven?: boolean
     }
   /** Ask the external provider to authenticate this client. Answered by `accounts-answered` or `job-failed`. */
@@ -55,14 +58,23 @@ export class Jobs {
   readonly #waiting = new Map<number, (result: JobResult) => void>()
   #next = 1
 
-  constructor(private readonly outbox: Effects<JobEffect>) {}
+  constructor(
+    private readonly needs: {
+      readonly outbox: Effects<JobEffect>
+      readonly platform: Pick<Platform, 'sha256Hex'>
+    },
+  ) {}
 
   /** `salt` in hex; undefined: generate one. */
   hashSecret(secret: string, salt: string | undefined, done: (result: JobResult) => void): void {
     const job = this.#start(done)
-    this.outbox.push({ type: 'hash-secret', job, secret, salt })
+    this.needs.outbox.push({ type: 'hash-secret', job, secret, salt })
   }
 
+  /**
+   * A wrong random password is answered before this returns. It is thereby counted before the next login is looked at,
+   * so the limit on guesses holds however many arrive at once.
+   */
   checkSecret(
     { secret, ticket }: { readonly secret: string; readonly ticket?: string | undefined },
     { salt, verifier }: { salt: string; verifier: string },
@@ -70,7 +82,22 @@ export class Jobs {
     isProven = false,
   ): void {
     const job = this.#start(done)
-    this.outbox.push({ type: 'check-secret', job, secret, ticket, isProven, salt, verifier })
+    const isFast = isFastSalt(salt)
+    if (
+      isFast &&
+      !isProven &&
+      !equalInConstantTime(fastVerifierOf(this.needs.platform, secret, salt), verifier)
+    )
+      return this.finished({ type: 'secret-checked', job, ok: false })
+    this.needs.outbox.push({
+      type: 'check-secret',
+      job,
+      secret,
+      ticket,
+      isProven: isProven || isFast,
+      salt,
+      verifier,
+    })
   }
 
   askAccounts(
@@ -79,7 +106,7 @@ export class Jobs {
     done: (result: JobResult) => void,
   ): void {
     const job = this.#start(done)
-    this.outbox.push({ type: 'ask-accounts', job, question, ...freshness })
+    this.needs.outbox.push({ type: 'ask-accounts', job, question, ...freshness })
   }
 
   finished(result: JobResult): void {

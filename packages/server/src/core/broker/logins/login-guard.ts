@@ -88,11 +88,29 @@ export class LoginGuard {
     this.#all = failures()
   }
 
+  /** Whether the client's address has as many pending requests as it may. */
+  isBusy({ addressGroup, isTrusted }: ClientState): boolean {
+    const { decisions, options } = this.needs
+    if (addressGroup === undefined || isTrusted === true) return false
+    return decisions.countFrom(addressGroup) >= options.limits.decidingPerAddress
+  }
+
+  /** Like `whyThrottled`, for a request that does not pass the login queue, and so is refused if too many are pending. */
+  whyNot(client: ClientState, username: string, secret?: string): string | undefined {
+    const { decidingPerAddress } = this.needs.options.limits
+    const tooMany = `too many logins from ${client.addressGroup} at once (${decidingPerAddress} at most), try again`
+    return this.whyThrottled(client, username, secret) ?? (this.isBusy(client) ? tooMany : undefined)
+  }
+
   /**
    * Why this login attempt is throttled, or undefined if the password may be checked.
    * @param secret the password or token
    */
-  whyNot({ addressGroup, isTrusted }: ClientState, username: string, secret?: string): string | undefined {
+  whyThrottled(
+    { addressGroup, isTrusted }: ClientState,
+    username: string,
+    secret?: string,
+  ): string | undefined {
     if (addressGroup === undefined) return undefined
     const { decisions, options, time } = this.needs
     const { nowMs } = time
@@ -106,9 +124,6 @@ export class LoginGuard {
       return `too many failed logins as ${username} from ${addressGroup} (${most} a minute at most), ${again(nameWaitMs)}`
     // Trusted addresses are subject only to the per-name limit.
     if (isTrusted === true) return undefined
-    const deciding = decisions.countFrom(addressGroup)
-    if (deciding >= decidingPerAddress)
-      return `too many logins from ${addressGroup} at once (${decidingPerAddress} at most), try again`
     const { limit } = byAddress
     const addressWaitMs = byAddress.waitMs(addressGroup, limit - 1, nowMs)
     if (addressWaitMs === 0) return undefined
@@ -116,7 +131,10 @@ export class LoginGuard {
     const untilNoFailureMs = byName.waitMs(key, 0, nowMs)
     if (untilNoFailureMs > 0) return `${message}, ${again(Math.min(addressWaitMs, untilNoFailureMs))}`
     // An unknown name triggers a lookup that loads other servers.
-    if (!this.#isKnown(username) && deciding >= Math.ceil(decidingPerAddress / unknownShare))
+    if (
+      !this.#isKnown(username) &&
+      decisions.countFrom(addressGroup) >= Math.ceil(decidingPerAddress / unknownShare)
+    )
       return `${message}, ${again(addressWaitMs)}`
     return undefined
   }

@@ -58,7 +58,10 @@ const loginTransitions: Readonly<Record<LoginState, readonly LoginState[]>> = {
 }
 
 interface LoginNeeds extends LoginParts {
-  readonly authentication: Pick<Authentication, 'check' | 'isProven' | 'whyNot'>
+  readonly authentication: Pick<
+    Authentication,
+    'check' | 'hasFastHash' | 'isProven' | 'needsHash' | 'takeRecent' | 'whyNot'
+  >
   readonly outsideAccounts: Pick<ExternalAccounts, 'admit' | 'check' | 'decide'>
   readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver' | 'whyNotRestore'>
   readonly catchingUp: Pick<CatchingUp, 'wait'>
@@ -69,6 +72,26 @@ interface LoginNeeds extends LoginParts {
 /** Rejects a login that the connection's state rules out, and begins an attempt otherwise. */
 export class Login {
   constructor(private readonly needs: LoginNeeds) {}
+
+  /** Whether this login's check may be slow, so that it must pass the login queue. Ask once per login. */
+  mustQueue(client: ClientState, request: LoginRequest): boolean {
+    const { authentication, directory, loginGuard } = this.needs
+    const { username, secret = '', token, ticket } = request
+    if (username === anonymous || memberByCertificate(client, request, directory) !== undefined) return false
+    if (token !== undefined) return true
+    if (authentication.hasFastHash(username) || authentication.isProven({ username, secret, ticket }))
+      return false
+    return !authentication.takeRecent(username) || loginGuard.isBusy(client)
+  }
+
+  /** Calls `start` when it is this login's turn. */
+  enqueue(client: ClientState, { username, token }: LoginRequest, start: () => void): void {
+    const { authentication, loginQueue } = this.needs
+    loginQueue.add(client, {
+      start,
+      needsHash: () => token === undefined && authentication.needsHash(username),
+    })
+  }
 
   /** @throws InvalidCommand */
   begin(client: ClientState, request: LoginRequest): void {
@@ -122,7 +145,7 @@ class LoginAttempt {
       return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
     // A login with a valid ticket is not throttled as a guess, and needs no password hash.
     const isProven = token === undefined && authentication.isProven({ username, secret: secret!, ticket })
-    const wait = isProven ? undefined : loginGuard.whyNot(this.client, username, token ?? secret)
+    const wait = isProven ? undefined : loginGuard.whyThrottled(this.client, username, token ?? secret)
     if (wait !== undefined) return this.#refuse(unavailable(wait))
     const whyNot = authentication.whyNot(username)
     if (whyNot !== undefined && username !== '' && !this.#mayFallBack) return this.#refuse(whyNot)
@@ -213,7 +236,11 @@ class LoginAttempt {
         this.#request = { ...this.#request, ticket }
         this.#requestSlot({ username, secret, verifier, account })
       },
-      failed: (userExists) => loginGuard.failed(this.client, username, userExists, secret),
+      failed: (userExists) => {
+        loginGuard.failed(this.client, username, userExists, secret)
+        // The refusal may still wait for the log, which must not hold up other logins.
+        this.needs.loginQueue.checked(this.client)
+      },
       refused: (reason) => this.#refuse(reason),
       unknown: this.#mayFallBack ? () => this.#fallBack(username, secret) : undefined,
     })
@@ -376,5 +403,6 @@ class LoginAttempt {
     if (!loginTransitions[this.#state].includes(to))
       throw new Error(`a login that is ${this.#state} cannot become ${to}`)
     this.#state = to
+    if (to === 'placing') this.needs.loginQueue.checked(this.client)
   }
 }

@@ -1,11 +1,13 @@
 /** The dependencies that the login components share. */
 import type { Jobs } from './jobs.js'
 import type { LoginGuard } from './login-guard.js'
+import type { LoginQueue } from './login-queue.js'
 import type { Tickets } from './tickets.js'
 import type { PlacementParts } from '../placement/parts.js'
 
 export interface LoginParts extends PlacementParts {
   readonly jobs: Jobs
   readonly loginGuard: LoginGuard
+  readonly loginQueue: LoginQueue
   readonly tickets: Tickets
 }

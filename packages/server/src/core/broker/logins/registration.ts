@@ -71,9 +71,10 @@ export class Registration implements LogProjection {
   applied({ body, won }: RegisterOutcome): void {
     const wasProvisional = this.needs.provisional.drop(body.username)
     // Scan all clients only if one may use this name under another account: the registration lost, the name had an
-    // account cached from another server, or it may be an external user's. Otherwise only clients from before a log
+    // account cached from another server, or an external user has it here. Otherwise only clients from before a log
     // truncation can be affected.
-    if (!won || wasProvisional || hasExternalUsers(this.needs.options))
+    const { options, connectionUsage } = this.needs
+    if (!won || wasProvisional || (hasExternalUsers(options) && connectionUsage.count.of(body.username) > 0))
       this.needs.dismissals.changed(body.username)
     else this.needs.dismissals.taken(body.username)
   }

@@ -1,6 +1,5 @@
 /** Account changes by operators. Each is a log entry, and is answered once it is applied here. */
 import {
-  anonymous,
   maxKickedConnections,
   maxUsernameBytes,
   secretWordOf,
@@ -18,9 +17,10 @@ import {
   externalUser,
   type AccountOwner,
 } from '../accounts/external-user.js'
-import type { OperatorAction } from '../common/entry-summary.js'
 import { levelFive } from '../common/level-five.js'
 import type { Logins } from '../logins/create-logins.js'
+import type { AccountAdditions } from './account-additions.js'
+import { hashNewSecrets, type NewSecret } from './new-secrets.js'
 
 /** An operator's change to an account. */
 export type AccountChange = {
@@ -30,16 +30,18 @@ export type AccountChange = {
 } & (
   | { readonly does: 'ban' | 'kick'; readonly why?: string | undefined }
   | { readonly does: 'unban' | 'delete' }
-  | { readonly does: 'add' | 'passwd'; readonly secret: string }
+  | ({ readonly does: 'add' | 'passwd' } & NewSecret)
 )
 
 export class AccountChanges {
-  constructor(private readonly needs: Logins) {}
+  constructor(
+    private readonly needs: Logins & { readonly accountAdditions: Pick<AccountAdditions, 'add'> },
+  ) {}
 
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: AccountChange): void {
     const { username } = change
-    if (change.does === 'add') return this.#add(request, change)
+    if (change.does === 'add') return this.needs.accountAdditions.add(request, [change], change.by)
     const user = this.needs.directory.find(username) ?? this.#withoutAccount(change)
     const whyNot =
       this.needs.levelGate.whyNot('account') ??
@@ -52,34 +54,6 @@ export class AccountChanges {
   /** Republishes a change that the current log lacks. */
   republish(change: AccountBody): void {
     this.needs.ownEntries.publishJson('account', change)
-  }
-
-  #add(request: number, { username, secret, by }: Extract<AccountChange, { secret: string }>): void {
-    const { directory, jobs, registration, outbox, levelGate, ownEntries } = this.needs
-    const taken = `${username} is already registered`
-    const badName =
-      utf8Length(username) > maxUsernameBytes
-        ? `has more than ${maxUsernameBytes} bytes`
-        : whyNoName(username)
-    const owner = directory.find(username)
-    const isExternal = owner?.account === externalAccountId
-    if (username === anonymous || (owner !== undefined && !isExternal)) return this.#refuse(request, taken)
-    const whyNot = badName === undefined ? whyNoSecret(secret) : `${username} ${badName}`
-    if (whyNot !== undefined) return this.#refuse(request, whyNot)
-    jobs.hashSecret(secret, undefined, (result) => {
-      if (result.type !== 'secret-hashed')
-        return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
-      const tooOld = isExternal ? levelGate.open(levelFive) : undefined
-      if (tooOld !== undefined) return this.#refuse(request, `${keptElsewhere(username)}: ${tooOld}`)
-      const { salt, verifier } = result
-      // A registration entry does not name its operator, so an extra no-op entry records that for the audit log.
-      ownEntries.publishJson('barrier', { by, says: `add ${username}` } satisfies OperatorAction)
-      registration.republish({ username, salt, verifier }, (index) => {
-        if (directory.find(username)?.verifier === verifier)
-          outbox.push({ type: 'answer-operator', request, index })
-        else this.#refuse(request, taken)
-      })
-    })
   }
 
   /**
@@ -141,18 +115,12 @@ export class AccountChanges {
       .slice(0, maxKickedConnections)
   }
 
-  #setSecret(
-    request: number,
-    user: AccountOwner,
-    { by, secret }: Extract<AccountChange, { secret: string }>,
-  ): void {
-    this.needs.jobs.hashSecret(secret, undefined, (result) => {
-      if (result.type !== 'secret-hashed')
-        return this.#refuse(request, result.type === 'job-failed' ? result.info : 'no hash')
-      const { salt, verifier } = result
+  #setSecret(request: number, user: AccountOwner, change: Extract<AccountChange, { secret: string }>): void {
+    hashNewSecrets(this.needs, [change], (hashed) => {
+      if (typeof hashed === 'string') return this.#refuse(request, hashed)
       const knows = this.#rowOf(user)?.secret?.knows ?? []
-      const credentials = { salt, verifier, isOperators: true }
-      this.#publish(request, user, by, { does: 'secret', secret: credentials, knows })
+      const credentials = { ...hashed[0]!, isOperators: true }
+      this.#publish(request, user, change.by, { does: 'secret', secret: credentials, knows })
     })
   }
 

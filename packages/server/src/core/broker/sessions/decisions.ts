@@ -24,12 +24,14 @@ export interface DecisionsNeeds {
 
 export class Decisions implements SessionListener {
   readonly #open = new Map<ClientState, Decision>()
+  /** The logins that wait in the login queue. They have a longer timeout, and do not count for their address. */
+  readonly #inQueue = new Map<ClientState, Decision>()
   readonly #queued = new Map<ClientState, (() => void)[]>()
 
   constructor(private readonly needs: DecisionsNeeds) {}
 
   of(client: ClientState): Decision | undefined {
-    return this.#open.get(client)
+    return this.#open.get(client) ?? (this.#inQueue.size === 0 ? undefined : this.#inQueue.get(client))
   }
 
   hasWaitingLines(client: ClientState): boolean {
@@ -48,9 +50,15 @@ export class Decisions implements SessionListener {
     this.needs.readFlow.pause(client, 'deciding')
   }
 
+  beginInQueue(client: ClientState, decision: Decision): void {
+    this.#inQueue.set(client, decision)
+    this.needs.readFlow.pause(client, 'deciding')
+  }
+
   /** The request has succeeded. Call `nextLines` after sending the reply. */
   end(client: ClientState): void {
     this.#open.delete(client)
+    this.#inQueue.delete(client)
   }
 
   /** Defers a command until the client's pending login or registration ends. @returns false if too many are deferred */
@@ -65,7 +73,7 @@ export class Decisions implements SessionListener {
   /** Runs the queued commands and resumes reading. */
   nextLines(client: ClientState): void {
     for (;;) {
-      if (this.#open.has(client)) return
+      if (this.of(client) !== undefined) return
       const lines = this.#queued.get(client)
       const run = lines?.shift()
       if (lines?.length === 0) this.#queued.delete(client)
@@ -76,7 +84,7 @@ export class Decisions implements SessionListener {
   }
 
   clientLeft(client: ClientState): void {
-    this.#open.delete(client)
+    this.end(client)
     this.#queued.delete(client)
   }
 
@@ -84,12 +92,18 @@ export class Decisions implements SessionListener {
     for (const [client, decision] of [...this.#open])
       if (this.needs.time.nowMs >= decision.deadlineMs && this.#open.get(client) === decision)
         decision.onDeadline()
+    for (const decision of this.#inQueue.values()) {
+      if (this.needs.time.nowMs < decision.deadlineMs) return
+      decision.onDeadline()
+    }
   }
 
   nextDeadlineMs(): number | undefined {
-    if (this.#open.size === 0) return undefined
-    // All requests have the same timeout, so the oldest expires first.
-    for (const { deadlineMs } of this.#open.values()) return deadlineMs
-    return undefined
+    if (this.#open.size + this.#inQueue.size === 0) return undefined
+    return Math.min(firstDeadlineMs(this.#open), firstDeadlineMs(this.#inQueue))
   }
 }
+
+/** The requests in one map have the same timeout, so the oldest expires first. */
+const firstDeadlineMs = (decisions: ReadonlyMap<ClientState, Decision>): number =>
+  decisions.values().next().value?.deadlineMs ?? Infinity

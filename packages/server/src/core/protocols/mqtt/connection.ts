@@ -13,7 +13,6 @@ import type { ConnectionMemory } from './connection-memory.js'
 import type { DropLog } from './drop-log.js'
 import { Fifo } from './fifo.js'
 import { InputBacklog } from './input-backlog.js'
-import type { LoginQueue, QueuedLogin } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
 import {
   reasons,
@@ -70,7 +69,6 @@ export class Connection {
   #isLingering = false
   /** The client may have missed its CONNACK: none was sent, or it was late and the client has not reacted to it. */
   #isUnanswered = true
-  #login: QueuedLogin | undefined
   #unknownName: string | undefined
   #keepAliveSeconds = 0
   #expiryMs: number | undefined
@@ -93,7 +91,6 @@ export class Connection {
     private readonly needs: MqttNeeds,
     readonly client: ClientState,
     readonly memory: ConnectionMemory,
-    private readonly logins: LoginQueue,
     private readonly drops: DropLog,
     private readonly statistics: Statistics,
     private readonly isSessionBusy: (key: string) => boolean,
@@ -205,7 +202,6 @@ export class Connection {
   handle(event: ClientEvent): void {
     if (this.#isOver) return
     if (event.type === 'logged-in') {
-      this.#leaveQueue()
       // If `member` is unset, the credentials were accepted but the client is about to be redirected to another server.
       if (this.client.member !== undefined) this.#loggedIn()
     } else if (event.type === 'unsubscribed')
@@ -297,7 +293,6 @@ export class Connection {
     if (departure.isEnding === true) this.#sendUnavailable('the server is shutting down')
     this.#isOver = true
     this.memory.release()
-    this.#leaveQueue()
     const { connecting } = this
     if (connecting === undefined || connecting.stamp === 0) return
     const { key, stamp, will } = connecting
@@ -383,28 +378,16 @@ export class Connection {
       acceptsGaps: true,
       fallsBackToAnonymous: options.limits.admitsUnknownUsers,
     }
-    const start = (): void =>
-      clients.receive(
-        this.client.id,
-        loginCommand({ credentials, features, resume: undefined, clientId: this.#clientId }),
-        valid<Command>,
-      )
-    if ('username' in credentials && credentials.username === anonymous) return start()
-    this.#login = { address: this.client.addressGroup ?? '', start }
-    this.logins.add(this.#login)
+    clients.receive(
+      this.client.id,
+      loginCommand({ credentials, features, resume: undefined, clientId: this.#clientId }),
+      valid<Command>,
+    )
   }
 
   /** The client id from CONNECT, or a generated one if that was empty. */
   get #clientId(): string {
     return this.#connect!.clientId || `jwp-${this.client.freshToken.slice(0, 19)}`
-  }
-
-  #leaveQueue(): void {
-    if (this.#login === undefined) return
-    this.logins.remove(this.#login)
-    this.#login = undefined
-    // Request the end-of-turn work, which starts the next queued login.
-    this.needs.turnChanges.note()
   }
 
   #loggedIn(): void {

@@ -11,7 +11,6 @@ import type { Departure } from '../../broker/common/session-listener.js'
 import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
 import { DropLog } from './drop-log.js'
-import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds, MqttServices } from './needs.js'
 import { reasons, type ClientPacket } from './packets.js'
 import { ProgressLog, sweepEveryMs } from './progress-log.js'
@@ -48,7 +47,6 @@ export class Mqtt implements Adapter {
   /** No connection in `#parked` waits for an entry with a lower sequence number than this. */
   #firstAwaited = Infinity
   readonly #changedKeys = new Set<string>()
-  readonly #logins = new LoginQueue()
   readonly #beforeConnack = new Usage()
   #isAfterSnapshot = false
   /**
@@ -124,7 +122,6 @@ export class Mqtt implements Adapter {
       this.#needs,
       client,
       memory,
-      this.#logins,
       this.drops,
       this.statistics,
       this.#isSessionBusy,
@@ -276,7 +273,6 @@ export class Mqtt implements Adapter {
       connection.checkName()
       this.#schedule(connection)
     }
-    this.#logins.advance()
   }
 
   tick(): void {
