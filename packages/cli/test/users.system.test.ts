@@ -44,7 +44,7 @@ test('jwp users lists, disconnects and deletes users and resets passwords; the l
   t.regex(admin[1]!, /^\d+ \S+Z bob: ban ann: spam$/)
   t.deepEqual(
     admin.map((line) => line.split(': ').slice(1).join(': ')),
-    ['level 2', 'ban ann: spam', 'unban ann', 'passwd ann', 'delete ann'],
+    ['level 2', 'ban ann: spam', 'unban ann', 'level 7', 'passwd ann', 'delete ann'],
   )
   t.regex((await jwp.run('log')).stdout, /activity by \S+: \{"text":"still here"/)
   const unknown = await jwp.run('users ban nobody')

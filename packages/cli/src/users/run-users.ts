@@ -1,13 +1,14 @@
 /** `jwp users`: lists and inspects users, and changes their accounts. */
-import { randomBytes } from 'node:crypto'
 import { anonymous, visibleLines, visibleText } from '@jwp/protocol'
 import type { ClientPage } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'
 import type { TargetOptions } from '../access/ask-as-operator.js'
-import type { OperatorClient } from '../access/operator-answer.js'
+import { RequestRejected, type OperatorClient } from '../access/operator-answer.js'
 import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import { exitCodes } from '../failure/exit-codes.js'
 import { knownUserLines, sessionLines, type KnownUser } from './draw-users.js'
+import { randomPassword } from './random-password.js'
 import { clusterSessions } from './cluster-sessions.js'
 import { print, printJson, printDrawn } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
@@ -18,6 +19,10 @@ export interface UsersRequest extends TargetOptions {
   readonly name: string | undefined
   readonly reason: string | undefined
   readonly newSecret: string | undefined
+  /** The list of users to add, or "-" for standard input. */
+  readonly from: string | undefined
+  /** The operator says that the given passwords are random. */
+  readonly randomSecret: boolean
   readonly all: boolean
   /** The author for the audit log, or undefined for the current OS user. */
   readonly as: string | undefined
@@ -34,7 +39,16 @@ type Change = (typeof changes)[number]
 
 /** @throws CliFailure */
 export async function runUsers(request: UsersRequest): Promise<void> {
-  const { action, name } = request
+  const { action, name, from } = request
+  if (from !== undefined) {
+    if (action !== 'add' || name !== undefined || request.newSecret !== undefined)
+      throw CliFailure.usage(
+        '--from goes with "add", in place of a user name and --new-secret',
+        'jwp users add --from devices.csv',
+      )
+    const { addFrom } = await import('./add-from.js')
+    return addFrom({ ...request, from })
+  }
   if (action === 'list' && name === undefined) return request.all ? listAll(request) : listOnline(request)
   if (action === 'list') throw wrong('list takes no user name; use show for one user')
   const change = changes.find((known) => known === action)
@@ -88,18 +102,29 @@ async function show(name: string, request: UsersRequest): Promise<void> {
 }
 
 async function applyChange(does: Change, username: string, request: UsersRequest): Promise<void> {
-  const secret =
-    does === 'passwd' || does === 'add'
-      ? (request.newSecret ?? randomBytes(12).toString('base64url'))
-      : undefined
-  const change = { username, does, secret, why: request.reason, by: operatorName(request.as) }
-  const { index } = await request.server.ask('/users', change)
-  print(`done: applies after log index ${index}`)
+  const secret = does === 'passwd' || does === 'add' ? (request.newSecret ?? randomPassword()) : undefined
+  const isGenerated = secret !== undefined && request.newSecret === undefined
+  const isRandom = secret === undefined ? undefined : isGenerated || request.randomSecret
+  const change = { username, does, secret, isRandom, why: request.reason, by: operatorName(request.as) }
+  const { index } = await request.server.ask('/users', change).catch((error: unknown) => {
+    if (isGenerated && mayTakeEffect(error))
+      process.stderr.write(
+        `if the change takes effect, the password of ${visibleText(username)} is: ${secret}\n`,
+      )
+    throw error
+  })
+  if (request.json && secret !== undefined) printJson([{ username, password: secret }])
+  else print(`done: applies after log index ${index}`)
   if (does === 'add' || does === 'delete') await reportLeftovers(does, username, request.server)
   // Use stderr, to keep the password out of redirected output.
-  if (secret !== undefined && request.newSecret === undefined)
+  if (isGenerated && !request.json)
     process.stderr.write(`new password for ${visibleText(username)}: ${secret}\n`)
 }
+
+const mayTakeEffect = (error: unknown): boolean =>
+  error instanceof RequestRejected
+    ? error.status === 503
+    : error instanceof CliFailure && error.exitCode === exitCodes.unreachable
 
 /** Reports a remaining ban or stored data. Errors are ignored, because the change has already succeeded. */
 async function reportLeftovers(
