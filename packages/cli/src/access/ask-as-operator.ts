@@ -154,7 +154,8 @@ function unsentRequest({ host, port, token, tls }: OperatorTarget, more: Request
   // A member of the cluster asks for the cluster's certificate, also under a name that the public one covers. nginx
   // needs the first protocol.
   const asMember = { checkServerIdentity: () => undefined, ALPNProtocols: ['http/1.1', linkProtocol] }
-  return tlsRequest({ ...options, secureContext: context, ...(!checksHost && asMember) })
+  const secure = { secureContext: context, ...(!checksHost && asMember) }
+  return tlsRequest({ ...options, ...secure })
 }
 
 const inTheClear = ({ host, port }: OperatorTarget): CliFailure =>
