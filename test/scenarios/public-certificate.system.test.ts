@@ -35,8 +35,15 @@ async function shownAt(port: number): Promise<string> {
 
 async function expiriesAt(port: number): Promise<Record<string, number>> {
   const options = { host: '127.0.0.1', port, path: '/metrics', ca: readFileSync(clusterCa.ca), agent: false }
-  const metrics = await new Promise<string>((resolve, reject) => {
-    get(options, (response) => resolve(text(response))).on('error', reject)
+  const scrape = (): Promise<string> =>
+    new Promise((resolve, reject) => {
+      get(options, (response) => resolve(text(response))).on('error', reject)
+    })
+  // A response is cached briefly, so the first may be from before a reload.
+  const cached = await scrape()
+  const metrics = await eventually('a new scrape', async () => {
+    const next = await scrape()
+    return next === cached ? undefined : next
   })
   const lines = metrics.matchAll(/^jwp_certificate_expiry_timestamp_seconds\{certificate="(.+)"\} (.+)$/gm)
   return Object.fromEntries([...lines].map(([, label, value]) => [label!, Number(value)]))
