@@ -7,8 +7,9 @@ info:
     The HTTP API behind the `jwp` commands and the live page. Every server serves it on its only port.
 
     A request needs the operator token unless its operation says otherwise, and must use TLS unless it comes from the
-    server's host or a `--tls-proxy`. A POST takes a JSON object of at most 16 KiB, or 1 KiB under `/tree`. A change
-    applies to the whole cluster after the log index in its answer. `GET /log?admin` returns the audit log.
+    server's host or a `--tls-proxy`. A POST takes a JSON object of at most 16 KiB unless it says otherwise, or 1 KiB
+    under `/tree`. A change applies to the whole cluster after the log index in its answer. `GET /log?admin` returns the
+    audit log.
 
     Any server relays a request to another one: `/servers/NAME/drain` is the route `/drain` of the server with that
     name or `host:port`, percent-encoded. This works with the operator token, for all routes that need it except
@@ -294,10 +295,68 @@ paths:
                 does: { enum: [add, passwd, kick, ban, unban, delete] }
                 username: { type: string }
                 secret: { type: string, description: Required for `add` and `passwd`. }
+                isRandom:
+                  {
+                    type: boolean,
+                    description: 'The password has at least 128 random bits, and gets a fast hash from feature level 7.',
+                  }
                 why: { $ref: '#/components/schemas/Line' }
                 by: { $ref: '#/components/schemas/By' }
       responses:
         '200': { $ref: '#/components/responses/Changed' }
+        '400': { $ref: '#/components/responses/Invalid' }
+        '403': { $ref: '#/components/responses/Forbidden' }
+        '409': { $ref: '#/components/responses/Refused' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+  /users/batch:
+    post:
+      summary: Check or add up to 1,000 accounts
+      description: >-
+        `check` changes nothing, and reports on each user in order; its list ends early if comparing passwords takes
+        long. `add` adds nobody if a name is invalid or taken, or if more than 32 passwords need scrypt. After status
+        503, or 409 for a name that was registered meanwhile, `check` shows who was added. The body has at most 512 KiB.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [does, users]
+              properties:
+                does: { enum: [check, add] }
+                by: { $ref: '#/components/schemas/By' }
+                users:
+                  type: array
+                  maxItems: 1000
+                  items:
+                    type: object
+                    required: [username, secret]
+                    properties:
+                      username: { type: string }
+                      secret: { type: string }
+                      isRandom: { type: boolean, description: As for `/users`. }
+      responses:
+        '200':
+          description: For `add`, the log index. For `check`, the other fields.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  index: { type: integer }
+                  hasFastHash: { type: boolean, description: Whether random passwords get the fast hash. }
+                  room: { type: integer, description: How many more accounts the quota allows. }
+                  users:
+                    type: array
+                    items:
+                      type: object
+                      required: [state]
+                      properties:
+                        state:
+                          enum: [free, same, other, invalid]
+                          description: '`same` and `other`: the account exists, with this password or another.'
+                        error: { type: string }
+                        isBanned: { type: boolean }
         '400': { $ref: '#/components/responses/Invalid' }
         '403': { $ref: '#/components/responses/Forbidden' }
         '409': { $ref: '#/components/responses/Refused' }
@@ -321,7 +380,16 @@ paths:
                 schema:
                   {
                     allOf: [{ $ref: '#/components/schemas/Rule' }],
-                    properties: { by: { $ref: '#/components/schemas/By' } },
+                    properties:
+                      {
+                        by: { $ref: '#/components/schemas/By' },
+                        exact:
+                          {
+                            type: boolean,
+                            default: false,
+                            description: 'Store `who` as it is, without corrections or checks for mistakes.',
+                          },
+                      },
                   },
               },
           }

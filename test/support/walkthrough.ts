@@ -54,6 +54,8 @@ export class Walkthrough {
     ...steadyEnvironment,
     JWP_RUNTIME_DIR: this.folder,
     XDG_STATE_HOME: this.folder,
+    JWP_CONTEXTS_FILE: join(this.folder, 'contexts.json'),
+    JWP_CONTEXT: '',
     PATH: `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`,
     // `npx` must find the checkout's command, and never fetch one.
     npm_config_offline: 'true',

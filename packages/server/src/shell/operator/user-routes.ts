@@ -1,41 +1,11 @@
 /** Operator routes for accounts and their permissions. */
-import { accessKinds, verdictOf, verdicts, whyNoRule, type AccessRow } from '@jwp/protocol'
-import { shownRuleOf, type ServerInputOf } from '@jwp/server/core'
+import type { ServerInputOf } from '@jwp/server/core'
 import { withoutSecrets } from '../http-routes.js'
-import { lineIn, oneOf, operatorNameIn } from './body-fields.js'
+import { accessRoute } from './access-route.js'
+import { lineIn, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
 import { batchRoute, newSecretIn } from './user-batch-route.js'
 import type { OperatorAnswer } from './operator-requests.js'
-
-/** The rules of `jwp access`: GET lists them, POST changes one. */
-const accessRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
-  path: '/access',
-  read: () => [200, { rules: core().inspect().access().flatMap(shownRule) }],
-  change: (body) => requests.ask({ type: 'change-access', change: ruleChangeFrom(body) }),
-})
-
-function shownRule(row: AccessRow): object[] {
-  const verdict = verdictOf(row)
-  return verdict === 'default' ? [] : [shownRuleOf(row, verdict)]
-}
-
-/** @throws Error if the body is invalid */
-function ruleChangeFrom(body: Record<string, unknown>): ServerInputOf<'change-access'>['change'] {
-  const { who, may, filter, verdict, literal = false, by } = body
-  if (typeof who !== 'string' || typeof filter !== 'string') throw new Error('who and filter are required')
-  if (typeof literal !== 'boolean') throw new Error('literal must be true or false')
-  const rule = {
-    who,
-    may: oneOf(accessKinds, may, 'may'),
-    filter,
-    literal,
-    verdict: oneOf(verdicts, verdict, 'verdict'),
-  }
-  const whyNot =
-    who.length > 1_024 ? 'the user name is too long' : whyNoRule(rule, literal || rule.verdict === 'default')
-  if (whyNot !== undefined) throw new Error(whyNot)
-  return { ...rule, by: operatorNameIn(by) }
-}
 
 /** Users per response, in the order of registration. */
 const maxUsers = 10_000
