@@ -14,6 +14,7 @@ import { runScaling } from './history/scaling.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measureOperatorQueries } from './operator-queries.js'
+import { measureAddingUsers, measurePasswordFailover } from './passwords.js'
 import { measurePhone } from './phone.js'
 import { measurePlayground } from './playground.js'
 import { runQuotas } from './quotas.js'
@@ -28,6 +29,9 @@ type Benches = Readonly<Record<string, (rounds: number) => Promise<Spread[]>>>
 const ownBenches: Benches = {
   healing: measureHealing,
   reconnect: measureReconnect,
+  passwords: (rounds) => measurePasswordFailover(rounds, 'generated'),
+  'passwords-chosen': (rounds) => measurePasswordFailover(rounds, 'chosen'),
+  'add-users': measureAddingUsers,
   storm: (rounds) => measureStorm(rounds, false),
   'storm-tls': (rounds) => measureStorm(rounds, true),
   'silent-cut': measureSilentCut,
