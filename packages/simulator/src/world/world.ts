@@ -41,7 +41,7 @@ import { Occupant } from './processes/occupant.js'
 import { Phone } from './processes/phone.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
-import { accountRequest, MemberClient } from './processes/member-client.js'
+import { accountRequest, firstBatchRequest, MemberClient } from './processes/member-client.js'
 import { RoomClient } from './processes/room-client.js'
 import type { ServerProcess } from './processes/server-process.js'
 import { IndependentClient } from './processes/independent-client.js'
@@ -86,6 +86,8 @@ export class World implements FaultScene {
   readonly counters: CounterClient[] = []
   readonly leaseClients: LeaseClient[] = []
   readonly historyReader: HistoryReader | undefined
+  /** The batches of accounts that operators have sent, by request id. */
+  readonly batches = new Map<number, readonly { readonly username: string; readonly secret: string }[]>()
   /** Clients whose accounts change. */
   readonly members: MemberClient[] = []
   readonly newcomers = new Set<string>()
@@ -263,16 +265,32 @@ export class World implements FaultScene {
       this.queue.after(startAtMs, () => this.members.push(new MemberClient(this.#parts, options)))
     }
     for (const [k, change] of changes.entries())
-      this.queue.after(change.atMs, () => this.#changeMember(change, `secret ${k} of an operator`))
+      this.queue.after(change.atMs, () => this.#changeMember(change, k))
   }
 
-  #changeMember({ server, username, does }: MembersPlan['changes'][number], secret: string): void {
+  #changeMember({ server, username, does, isRandom }: MembersPlan['changes'][number], k: number): void {
     const alive = this.alive()
+    const target = alive[server % Math.max(1, alive.length)]
     const member = this.members.find((each) => each.username === username)
     if (does === 'renew') return member?.changeSecret()
-    if (does === 'passwd') member?.learns(secret)
-    const change = does === 'passwd' ? { does, secret } : { does }
-    alive[server % Math.max(1, alive.length)]?.receive({
+    const newSecret = (secret: string): { secret: string; randomSalt?: string } =>
+      isRandom === true && member !== undefined
+        ? { secret, randomSalt: this.platform.sha256Hex(secret).slice(0, 32) }
+        : { secret }
+    const password = newSecret(`secret ${k} of an operator`)
+    if (does === 'passwd' || does === 'add') member?.learns(password.secret, isRandom)
+    if (does === 'add') {
+      if (member === undefined) return
+      const accounts = [
+        { username, ...password },
+        { username: `spare${k}`, ...newSecret(`spare secret ${k}`) },
+      ]
+      const request = firstBatchRequest + k
+      this.batches.set(request, accounts)
+      return target?.receive({ type: 'add-accounts', request, accounts, by: 'operator' })
+    }
+    const change = does === 'passwd' ? { does, ...password } : { does }
+    target?.receive({
       type: 'change-account',
       request: accountRequest,
       change: { username, by: 'operator', ...change },

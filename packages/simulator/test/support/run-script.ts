@@ -137,6 +137,12 @@ class ScriptRunner {
         return this.#client(first).publish(rest.slice(rest.indexOf('"') + 1, rest.lastIndexOf('"')))
       case 'register':
         return this.#ask(third, first, 'REGISTER', 'right')
+      case 'add': {
+        const accounts = listOf(first).map((username) => {
+          return { username, secret: 'right', randomSalt: nodePlatform.sha256Hex(username).slice(0, 32) }
+        })
+        return this.#server(third).receive({ type: 'add-accounts', request: 0, accounts, by: 'operator' })
+      }
       case 'login':
         return this.#ask(third, first, 'LOGIN', /"(.*)"/.exec(rest)?.[1] ?? '')
       case 'watch':

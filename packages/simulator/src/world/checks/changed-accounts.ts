@@ -6,6 +6,7 @@ import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import { accountRequest } from '../processes/member-client.js'
+import { verifierOf } from '../processes/password-hash.js'
 import type { OperatorAnswer, ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 import { AccountModel, type ModelAccount } from './account-model.js'
@@ -89,7 +90,8 @@ export class ChangedAccounts extends Checker implements Observer {
     for (const other of this.run.witnesses.attached(server)) {
       const known = this.#known.get(other)
       const owner = known?.model.find(username)
-      if (owner === undefined || platform.sha256Hex(`${owner.salt} ${secret}`) !== owner.verifier) continue
+      if (owner === undefined || verifierOf(platform.sha256Hex, owner.salt, secret) !== owner.verifier)
+        continue
       if (known!.sinceMs.get(username)!.atMs < sinceMs)
         this.accuse(
           'the right secret is let in',

@@ -5,6 +5,7 @@ import { Absences } from './absences.js'
 import { AccountsSurvive } from './accounts-survive.js'
 import { Accounts } from './accounts.js'
 import { ChangedAccounts } from './changed-accounts.js'
+import { RandomPasswords } from './random-passwords.js'
 import { AcknowledgedSurvive } from './acknowledged.js'
 import { BacklogLosses } from './backlog-losses.js'
 import { Backlog } from './backlog.js'
@@ -110,6 +111,7 @@ export interface Verdict {
   /** Entries that all servers had applied at some moment, and whose position was checked. */
   readonly settled: number
   /** Checks of logged-in users whose accounts change, and confirmed changes that had to survive. */
+  readonly randomPasswords: { readonly fastHashes: number; readonly batches: number }
   readonly changedAccounts: { readonly sessions: number; readonly changes: number }
   /** Logins that resumed with a ticket, renewals, and logins with an expired token. */
   readonly credentials: Readonly<Credentials['judged']>
@@ -161,6 +163,7 @@ export class Judge {
   readonly #acknowledged = new AcknowledgedSurvive(this.#run)
   readonly #accountsSurvive = new AccountsSurvive(this.#run)
   readonly #changedAccounts = new ChangedAccounts(this.#run)
+  readonly #randomPasswords = new RandomPasswords(this.#run)
   readonly #credentials = new Credentials(this.#run)
   readonly #settled = new Settled(this.#run)
   readonly #redirects = new Redirects(this.#run)
@@ -214,6 +217,7 @@ export class Judge {
     this.#acknowledged,
     this.#accountsSurvive,
     this.#changedAccounts,
+    this.#randomPasswords,
     this.#credentials,
     this.#redirects,
     this.#quietMoves,
@@ -358,6 +362,7 @@ export class Judge {
       traced: this.#traced.judged,
       settled: this.#settled.count,
       credentials: this.#credentials.judged,
+      randomPasswords: this.#randomPasswords.judged,
       changedAccounts: this.#changedAccounts.judged,
       rights: { allowed: this.#readingRights.allowed, forbidden: this.#readingRights.forbidden },
       letters: this.#inboxes.judged,

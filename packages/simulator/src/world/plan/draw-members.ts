@@ -30,5 +30,19 @@ export function drawMembers(
     username: random.pick(members).name,
     does: random.pick(['ban', 'unban', 'unban', 'kick', 'delete', 'passwd', 'renew', 'renew'] as const),
   }))
-  return { members, changes }
+  // An operator may add a deleted user again, and so race with that user's own registration.
+  const additions = changes
+    .filter(({ does }) => does === 'delete' && random.chance(0.7))
+    .map(({ atMs, username }) => ({
+      ...{ atMs: atMs + random.below(1_000), server: random.below(16), username },
+      does: 'add' as const,
+    }))
+  return {
+    members,
+    changes: [...changes, ...additions].map((change) =>
+      (change.does === 'passwd' || change.does === 'add') && random.chance(0.7)
+        ? { ...change, isRandom: true }
+        : change,
+    ),
+  }
 }

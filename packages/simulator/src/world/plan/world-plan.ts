@@ -156,7 +156,9 @@ export interface MembersPlan {
     readonly server: number
     readonly username: string
     /** An operator's action, or `renew`, with which the user changes its own password. */
-    readonly does: 'ban' | 'unban' | 'kick' | 'delete' | 'passwd' | 'renew'
+    readonly does: 'ban' | 'unban' | 'kick' | 'delete' | 'passwd' | 'renew' | 'add'
+    /** With `passwd` and `add`: the operator declares the password random. */
+    readonly isRandom?: boolean
   }[]
 }
 

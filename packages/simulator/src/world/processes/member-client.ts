@@ -17,6 +17,8 @@ const lookAtBanEveryMs = 1_000
 
 /** The request id that marks a simulated operator's account changes. */
 export const accountRequest = 1
+/** Each batch of new accounts has a request id of its own, from this one on. */
+export const firstBatchRequest = 1_000_000
 
 export interface MemberClientOptions {
   readonly name: string
@@ -34,6 +36,8 @@ export class MemberClient {
   trying: { readonly secret: string; readonly sinceMs: number; readonly endpoint: string } | undefined
   /** The reason for each time that the client was rejected or disconnected. */
   readonly putOut: string[] = []
+  /** The passwords that operators have declared random. */
+  readonly randomSecrets: string[] = []
   /** The number of client instances started, each of which may have had a session. */
   runs = 0
   readonly #parts: WorldParts
@@ -91,7 +95,8 @@ export class MemberClient {
   }
 
   /** Records a password that an operator has set. */
-  learns(secret: string): void {
+  learns(secret: string, isRandom = false): void {
+    if (isRandom) this.randomSecrets.push(secret)
     this.#secrets.push(secret)
   }
 

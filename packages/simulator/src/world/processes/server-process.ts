@@ -35,6 +35,7 @@ import type { Disk } from './disk.js'
 import { lineOf, sharedPackets } from './mqtt/wire.js'
 import { ServerClients } from './server-clients.js'
 import { ServerLinks } from './server-links.js'
+import { verifierOf } from './password-hash.js'
 import { verifyToken } from './token-issuer.js'
 import type { SeenBy } from '../surroundings.js'
 
@@ -488,7 +489,7 @@ export class ServerProcess implements Listener {
   /** A stand-in for scrypt that costs time but no work. */
   #hash(effect: Extract<ServerEffect, { type: 'hash-secret' | 'check-secret' }>): void {
     const salt = effect.salt ?? this.#platform.sha256Hex(`${this.id} ${effect.job}`).slice(0, 32)
-    const verifier = this.#platform.sha256Hex(`${salt} ${effect.secret}`)
+    const verifier = verifierOf(this.#platform.sha256Hex, salt, effect.secret)
     const ticket = this.#platform.sha256Hex(`ticket ${this.id} ${effect.job}`)
     const isProven = effect.type === 'check-secret' && effect.isProven === true
     if (isProven) this.#parts.observers.serverSkipsHash(this, verifier === effect.verifier)

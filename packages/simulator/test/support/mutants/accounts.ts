@@ -61,6 +61,21 @@ export const accountsMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
+    title: 'a random password gets the fast hash below feature level 7',
+    file: 'server/dist/core/broker/operators/new-secrets.js',
+    from: ' && levelGate.open(levelSeven) === undefined',
+    to: '',
+    in: 'people',
+    breaks: 'a fast hash needs feature level 7',
+  },
+  {
+    title: 'any password matches a fast hash',
+    file: 'server/dist/core/broker/logins/jobs.js',
+    from: '!equalInConstantTime(',
+    to: 'false && !equalInConstantTime(',
+    in: 'people',
+  },
+  {
     title: 'renewing a token does not postpone the expiry of the login',
     file: 'server/dist/core/broker/logins/login-renewal.js',
     from: 'loginEnds.begin(client);',
