@@ -42,6 +42,6 @@ export class RandomPasswords extends Checker implements Observer {
     { salt, verifier }: { readonly salt: string; readonly verifier: string },
     secret: string,
   ): boolean {
-    return verifierOf(this.world.platform.sha256Hex, salt, secret) === verifier
+    return verifierOf(this.world.platform, salt, secret) === verifier
   }
 }

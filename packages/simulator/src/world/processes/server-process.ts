@@ -489,7 +489,7 @@ export class ServerProcess implements Listener {
   /** A stand-in for scrypt that costs time but no work. */
   #hash(effect: Extract<ServerEffect, { type: 'hash-secret' | 'check-secret' }>): void {
     const salt = effect.salt ?? this.#platform.sha256Hex(`${this.id} ${effect.job}`).slice(0, 32)
-    const verifier = verifierOf(this.#platform.sha256Hex, salt, effect.secret)
+    const verifier = verifierOf(this.#platform, salt, effect.secret)
     const ticket = this.#platform.sha256Hex(`ticket ${this.id} ${effect.job}`)
     const isProven = effect.type === 'check-secret' && effect.isProven === true
     if (isProven) this.#parts.observers.serverSkipsHash(this, verifier === effect.verifier)
