@@ -1,28 +1,42 @@
 # Rules for Prometheus. What each means, and what to do: docs/operate/monitoring.md.
+# Servers with the same labels "job" and "cluster" are one cluster. The label "cluster" is optional.
 groups:
   - name: jwp
     rules:
-      # A server that is down exports no metrics, so no other rule would fire, even if all servers are down.
+      # In a job of another name, which may include other programs, a target counts if it was JWP within the last day.
       - alert: JwpServerIsDown
-        expr: up{job="jwp"} == 0
+        expr: >-
+          up{job="jwp"} == 0
+          or (up == 0 and on (job, cluster, instance) last_over_time(jwp_version_info[1d]))
         for: 1m
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} is down'
           description: Restart it. If it is running, check the token that Prometheus sends.
+      # A target that service discovery has dropped has no "up" either.
+      - alert: JwpClusterIsMissing
+        expr: >-
+          (group by (job, cluster) (last_over_time(jwp_is_root[1d])) unless on (job, cluster) jwp_is_root)
+          or on () absent(jwp_is_root)
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: 'No server of the JWP cluster {{ or $labels.cluster $labels.job }} reports metrics'
+          description: All its servers are down, or Prometheus has lost its targets. Check the list of targets.
+      # If every server that answers has a parent, there is a root, although Prometheus does not reach it.
       - alert: JwpNoRoot
-        expr: sum(jwp_is_root) == 0
+        expr: sum by (job, cluster) (jwp_is_root) == 0 unless sum by (job, cluster) (jwp_is_orphan) == 0
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: The cluster has no root
+          summary: 'The cluster {{ or $labels.cluster $labels.job }} has no root'
           description: Publishing is blocked. Check the dashboard and restart servers that are down.
       - alert: JwpSeveralTrees
-        expr: sum(jwp_is_root) > 1
+        expr: sum by (job, cluster) (jwp_is_root) > 1
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: The cluster is split into {{ $value }} trees
+          summary: 'The cluster {{ or $labels.cluster $labels.job }} is split into {{ $value }} trees'
           description: Servers are partitioned or were started without -rp. The logs merge when the trees rejoin.
       - alert: JwpOrphan
         expr: jwp_is_orphan == 1
@@ -50,7 +64,7 @@ groups:
         for: 1m
         labels: { severity: ticket }
         annotations:
-          summary: The clock is unreachable
+          summary: '{{ $labels.instance }} cannot reach the clock'
           description: Delivery continues with the root's hybrid time. Restart the clock.
       - alert: JwpMessagesWait
         expr: jwp_pending_entries > 10000
@@ -66,11 +80,26 @@ groups:
         annotations:
           summary: Disk writes on {{ $labels.instance }} are falling behind
           description: Check the disk, or use --data-sync off if data loss on power failure is acceptable.
+      - alert: JwpSubscriberIsBehind
+        expr: jwp_subscriber_lag_max > 1000
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'A subscriber ({{ $labels.protocol }}) at {{ $labels.instance }} is {{ $value }} messages behind'
+          description: Run jwp clients --lagging --sort lag to find it.
+      # Every server reports every group.
+      - alert: JwpGroupIsBehind
+        expr: max by (job, cluster, group) (jwp_group_lag) > 1000
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} messages wait for the consumer group or shared subscription {{ $labels.group }}'
+          description: Run jwp groups. Restart its members, or add more.
       - alert: JwpClientsMissMessages
         expr: increase(jwp_gaps_told_total[10m]) > 0
         labels: { severity: ticket }
         annotations:
-          summary: Clients missed messages that were past log retention
+          summary: Clients of {{ $labels.instance }} missed messages that were past log retention
           description: Raise --retention-age or --retention-bytes.
       - alert: JwpDropsPendingMessages
         expr: increase(jwp_pending_dropped_total[10m]) > 0
@@ -98,9 +127,15 @@ groups:
           summary: The quota {{ $labels.quota }} has refused requests at {{ $labels.instance }}
           description: The log names the user. Run jwp usage to see who holds it.
       - alert: JwpLoginsFail
-        expr: sum by (instance) (rate(jwp_login_failures_total{reason!="unavailable"}[5m])) > 1
+        expr: sum without (reason) (rate(jwp_login_failures_total{reason!="unavailable"}[5m])) > 1
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: Logins keep failing at {{ $labels.instance }}
           description: The log has their addresses, client ids and reasons.
+      - alert: JwpCertificateExpires
+        expr: jwp_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} has under 14 days left'
+          description: Replace its file, and send SIGHUP.
