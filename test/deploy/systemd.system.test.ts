@@ -64,6 +64,7 @@ test('the clock and the server do their work without a system call that their un
   t.regex(await asAnn('get', 'lamp'), /\bon\b/)
   const pid = await machine.property('jwp-server', 'MainPID')
   t.regex(await machine.run('cat', `/proc/${pid}/status`), /^Seccomp:\t2$/m)
+  t.is(await machine.run(`/proc/${pid}/exe`, '--version'), `${process.version}\n`)
 })
 
 test('the units keep restarting until the cause of their failures has passed', async (t) => {
