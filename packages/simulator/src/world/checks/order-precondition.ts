@@ -77,10 +77,11 @@ export class OrderPrecondition implements Observer {
     // An election is over when no server looks for a parent any more; checked when one finds a parent.
     if (this.#electors.length === 0 || (event.event !== 'became-child' && event.event !== 'became-root'))
       return
-    const orphans = this.#world()
+    const roles = this.#world()
       .alive()
-      .filter((server) => server.core.inspect().role === 'orphan')
-    if (orphans.length > 0) return
+      .map((server) => server.core.inspect().role)
+    // Without a root, the server has attached to the dead one, whose children have yet to notice the crash.
+    if (roles.includes('orphan') || !roles.includes('root')) return
     this.#electors = []
     this.#briefInSync = []
   }
