@@ -50,16 +50,16 @@ test('three servers behind nginx serve HTTP, SSE, WebSocket and TCP over TLS, to
       expected,
     })
 
-  await run(`jwp up --servers 3 ${flags.trim().replace('10.0.0.5', '127.0.0.1')}`)
+  await run(`jwp up --servers 3 ${flags.trim().replaceAll('10.0.0.5', '127.0.0.1')}`)
   reader.save('nginx.conf', localConfig(reader.folder, httpsPort))
   const nginx = 'PATH=$PATH:/usr/sbin nginx -c "$PWD/nginx.conf" -e stderr'
   await run(`${nginx} -t`)
   reader.open(nginx)
   await eventually('nginx answers', () => ask({ port: httpsPort, path: '/healthz', tls: true }))
 
-  const [register, allowPublish, allowSubscribe, publish, events, subscribe] = stepsOf(section).map(
-    ({ command }) => command,
-  )
+  const [register, allowPublish, allowSubscribe, publish, events, subscribe, ...operator] = stepsOf(
+    section,
+  ).map(({ command }) => command)
   const registered = await run(register!)
   reader.environment['JWP_CLIENT_SECRET'] = /password for ann: (\S+)/.exec(registered.printed())![1]!
   await run(allowPublish!)
@@ -69,6 +69,12 @@ test('three servers behind nginx serve HTTP, SSE, WebSocket and TCP over TLS, to
   await run(subscribe!, 'hi')
   await run(publish!.replace('hi', 'live'), '"index"')
   await untilPrinted(stream, '"text":"live"')
+
+  const [addContext, tree, dashboard] = operator
+  await run('umask 077; echo "$JWP_OPERATOR_TOKEN" > operator-token')
+  await run(addContext!)
+  await run(tree!, '3 servers')
+  await run(dashboard!, 'https://jwp.example/tree#code=')
 
   const status = async (request: string): Promise<string> =>
     (await run(`curl -o /dev/null -w '%{http_code}' ${request}`)).printed()
