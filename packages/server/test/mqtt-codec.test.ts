@@ -94,6 +94,56 @@ test('the MQTT decoder never throws on corrupt input, and returns no packet afte
   t.true(violations > 500)
 })
 
+test('every flag byte of CONNECT and SUBSCRIBE means what it does to mqtt-packet', (t) => {
+  const theirs = (bytes: Buffer, protocolVersion: number): Packet | undefined => {
+    let parsed: Packet | undefined
+    parser({ protocolVersion })
+      .on('packet', (packet) => (parsed = packet))
+      .on('error', () => undefined)
+      .parse(bytes)
+    return parsed
+  }
+  const packetOf = (first: number, ...body: number[]): Buffer => Buffer.of(first, body.length, ...body)
+  const text = (letters: string): number[] => [0, letters.length, ...Buffer.from(letters)]
+  for (const version of [4, 5] as const)
+    for (let flags = 0; flags < 256; flags++) {
+      const properties = version === 5 ? [0] : []
+      const optional = (flag: number, ...bytes: number[]): number[] => ((flags & flag) === 0 ? [] : bytes)
+      const connect = packetOf(
+        ...([0x10, ...text('MQTT'), version, flags, 1, 2, ...properties, ...text('id')] as [
+          number,
+          ...number[],
+        ]),
+        ...optional(0x04, ...properties, ...text('w'), ...text('bye')),
+        ...optional(0x80, ...text('ann')),
+        ...optional(0x40, ...text('horse')),
+      )
+      const [login] = new Decoder(limit).take(connect)
+      const parsed = theirs(connect, version)
+      // The library accepts these two, which the specifications forbid.
+      const isForbidden = (flags & 0x18) === 0x18 || (version === 4 && (flags & 0xc0) === 0x40)
+      if (parsed?.cmd !== 'connect' || isForbidden) t.like(login, { reason: mqtt.reasons.malformed })
+      else {
+        const { clientId, clean: cleanStart, keepalive: keepAliveSeconds, username, password, will } = parsed
+        t.like(login, { clientId, cleanStart, keepAliveSeconds, username, password: password?.toString() })
+        t.like(login, { will: will && { topic: will.topic, qos: will.qos, retain: will.retain } })
+      }
+
+      const subscribe = packetOf(0x82, 0, 7, ...properties, ...text('a'), 1, ...text('b/#'), flags)
+      const [request] = connected(version).take(subscribe)
+      const expected = theirs(subscribe, version)
+      if (expected?.cmd !== 'subscribe') t.like(request, { reason: mqtt.reasons.malformed })
+      else {
+        const subscriptions = expected.subscriptions.map(({ topic, qos, nl, rap, rh = 0 }) => ({
+          ...{ filter: topic, qos, retainHandling: rh },
+          ...(nl === true && { noLocal: true }),
+          ...(rap === true && { retainAsPublished: true }),
+        }))
+        t.deepEqual(request, { type: 'subscribe', id: 7, subscriptions })
+      }
+    }
+})
+
 test('each MQTT protocol violation gets the reason code that the specification prescribes', (t) => {
   const { malformed, protocolError, tooLarge, badTopic, badTopicAlias } = mqtt.reasons
   const cases = [

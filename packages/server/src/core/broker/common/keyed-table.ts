@@ -6,7 +6,6 @@ import {
   list,
   MalformedMessage,
   oneOf,
-  record,
   type Check,
   type LogEntry,
   type LogIndex,
@@ -128,13 +127,20 @@ export function operationList<Operation extends { readonly does: string }>(
   common: Check<object>,
   fieldsOf: Readonly<Record<Operation['does'], Check<object>>>,
 ): Check<Operation[]> {
-  const kind = record({ does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
+  const kind = oneOf(Object.keys(fieldsOf) as Operation['does'][])
   return list((value, where) => {
-    const head = Object.assign(common(value, where), kind(value, where))
-    return Object.assign(head, fieldsOf[head.does](value, where)) as Operation
+    const operation = common(value, where) as Record<string, unknown>
+    const does = (operation['does'] = kind((value as Record<string, unknown>)['does'], 'does'))
+    const fields = fieldsOf[does](value, where) as Record<string, unknown>
+    // `Object.assign` allocates kilobytes per call here.
+    for (const name in fields) operation[name] = fields[name]
+    return operation as unknown as Operation
   }, Infinity)
 }
 
 /** Leaves out undefined fields, since a row must equal its stored form. */
-export const defined = <Row extends object>(row: Row): Row =>
-  Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined)) as Row
+export function defined<Row extends object>(row: Row): Row {
+  const kept = {} as Row
+  for (const name in row) if (row[name] !== undefined) kept[name] = row[name]
+  return kept
+}

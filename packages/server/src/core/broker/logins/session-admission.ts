@@ -130,7 +130,9 @@ export class SessionAdmission {
   lossTest({ id: client }: ClientState, key: string): () => boolean | undefined {
     const { persistent } = this.needs
     const progress = persistent.get(key, 'p')
-    const after = Math.max(progress?.mark ?? Infinity, progress?.sentUpTo ?? 0)
+    // A session without a position has been sent nothing, and is owed nothing.
+    if (progress === undefined) return () => false
+    const after = Math.max(progress.mark, progress.sentUpTo ?? 0)
     const filters = persistent
       .all(key, 's')
       .flatMap(([filter, { qos }]) => (qos > 0 && !isShared(filter) ? [filter] : []))
@@ -139,7 +141,7 @@ export class SessionAdmission {
     const formerAfter = (index: LogIndex): string[] => [
       ...new Set(former.filter((row) => row.until > index).map(({ filter }) => filter)),
     ]
-    const inFlight = progress === undefined ? [] : inFlightIndexes(progress)
+    const inFlight = inFlightIndexes(progress)
     const lacksInFlight = (asks: 'none' | 'known'): boolean | undefined =>
       lacksAny(this.needs, { client, filters: [...filters, ...formerAfter(0)] }, inFlight, asks)
     const tests = [

@@ -180,8 +180,9 @@ export abstract class SessionRows extends KeyedTable<unknown> {
 
   all<Part extends keyof Parts>(key: string, part: Part): [suffix: string, Parts[Part]][] {
     const found: [string, Parts[Part]][] = []
-    for (const [name, row] of this.#parts.get(key) ?? [])
+    this.#parts.get(key)?.forEach((row, name) => {
       if (name[0] === part) found.push([name.slice(1), row as Parts[Part]])
+    })
     return found
   }
 

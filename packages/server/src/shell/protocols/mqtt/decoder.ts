@@ -1,6 +1,5 @@
 /** Splits a client's bytes into packets, and decodes them. After a violation it ignores everything. */
 import { mqtt } from '@jwp/server/core'
-import { parser, type IConnectPacket, type ISubscribePacket, type Packet } from 'mqtt-packet'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import {
   forwarded,
@@ -41,9 +40,21 @@ const maxConnectBytes = 262_144
 /** The bit in the protocol level by which a bridge identifies itself before version 5 (Mosquitto's `try_private`). */
 const bridgeBit = 0x80
 
+const connectFlags = {
+  reserved: 0x01,
+  clean: 0x02,
+  will: 0x04,
+  willQos: 0x18,
+  willRetain: 0x20,
+  password: 0x40,
+  username: 0x80,
+}
+
 const publishType = 3
 /** PUBACK, PUBREC, PUBCOMP and PINGREQ. They may overtake the client's other packets. */
 const urgentTypes: readonly number[] = [4, 5, 7, 12]
+
+type Subscription = Extract<mqtt.ClientPacket, { type: 'subscribe' }>['subscriptions'][number]
 
 export class Decoder {
   /** 3 is MQTT 3.1, which is served like 3.1.1. */
@@ -187,14 +198,14 @@ export class Decoder {
     const reader = new PacketReader(bytes, from, end)
     if (type === 3) return this.#publish(reader, flags)
     if (flags !== (type === 6 || type === 8 || type === 10 ? 2 : 0)) throw malformed('reserved flags are set')
-    const packet = this.#control(type, reader, bytes.subarray(at, end))
+    const packet = this.#control(type, reader)
     reader.finish()
     return packet
   }
 
-  #control(type: number, reader: PacketReader, whole: Buffer): mqtt.ClientPacket {
-    if (type === 1) return this.#connect(reader, whole)
-    if (type === 8) return this.#subscribe(reader, whole)
+  #control(type: number, reader: PacketReader): mqtt.ClientPacket {
+    if (type === 1) return this.#connect(reader)
+    if (type === 8) return this.#subscribe(reader)
     if (type === 12) return { type: 'pingreq' }
     if (type === 10) {
       const id = reader.packetId()
@@ -251,7 +262,7 @@ export class Decoder {
     return name
   }
 
-  #connect(reader: PacketReader, whole: Buffer): mqtt.Connect {
+  #connect(reader: PacketReader): mqtt.Connect {
     if (this.#isConnected) throw protocolError('a second CONNECT')
     const [name, level] = [reader.text(), reader.uint(1)]
     const version = level & ~bridgeBit
@@ -260,27 +271,20 @@ export class Decoder {
       throw new Violation(mqtt.reasons.unsupportedVersion, 'unsupported version')
     this.version = version
     this.#isBridge = level !== version && version < 5
-    const {
-      clientId,
-      clean = false,
-      keepalive = 0,
-      username,
-      password,
-      will,
-    } = this.#parse(whole) as IConnectPacket
-    if (version < 5 && password !== undefined && username === undefined)
-      throw malformed('a password without a user name')
-    reader.uint(1)
-    reader.uint(2)
+    const [flags, keepAliveSeconds] = [reader.uint(1), reader.uint(2)]
+    const has = (flag: keyof typeof connectFlags): boolean => (flags & connectFlags[flag]) !== 0
+    if (has('reserved')) throw malformed('the reserved flag of CONNECT is set')
+    if (!has('will') && (has('willQos') || has('willRetain')))
+      throw malformed('flags of a will without a will')
+    if (version < 5 && has('password') && !has('username')) throw malformed('a password without a user name')
+    const clean = has('clean')
     const { numbers } = this.#properties(reader, allowed.connect)
     if (numbers.has(p.authenticationData) && !numbers.has(p.authenticationMethod))
       throw protocolError('authentication data without a method')
-    reader.text()
-    const ofWill = will === undefined ? noProperties : this.#properties(reader, allowed.will)
-    const willFields = will && { topic: topicFrom(reader.text()), payload: Buffer.from(reader.binary()) }
-    if ((will?.qos ?? 0) > 2) throw malformed('invalid will QoS')
-    if (username !== undefined) reader.text()
-    if (password !== undefined) reader.binary()
+    const clientId = reader.text()
+    const will = has('will') ? this.#will(reader, flags) : undefined
+    const username = has('username') ? reader.text() : undefined
+    const password = has('password') ? reader.binary().toString() : undefined
     this.#isConnected = true
     this.maximumPacketSize = numbers.get(p.maximumPacketSize) ?? Infinity
     const aliases = numbers.get(p.topicAliasMaximum) ?? 0
@@ -291,17 +295,10 @@ export class Decoder {
       clientId,
       cleanStart: clean,
       sessionExpirySeconds: version === 5 ? (numbers.get(p.sessionExpiry) ?? 0) : clean ? 0 : Infinity,
-      keepAliveSeconds: keepalive,
+      keepAliveSeconds,
       username,
-      password: password?.toString(),
-      will: willFields && {
-        ...willFields,
-        qos: will.qos ?? 0,
-        retain: will.retain ?? false,
-        properties: ofWill.forwarded,
-        expirySeconds: ofWill.numbers.get(p.messageExpiry),
-        delaySeconds: ofWill.numbers.get(p.willDelay) ?? 0,
-      },
+      password,
+      will,
       receiveMaximum: numbers.get(p.receiveMaximum),
       maximumPacketSize: numbers.get(p.maximumPacketSize),
       hasAuthenticationMethod: numbers.has(p.authenticationMethod),
@@ -309,45 +306,50 @@ export class Decoder {
     }
   }
 
-  #subscribe(reader: PacketReader, whole: Buffer): mqtt.ClientPacket {
+  #will(reader: PacketReader, flags: number): mqtt.Connect['will'] {
+    const { numbers, forwarded: properties } = this.#properties(reader, allowed.will)
+    const [topic, payload] = [topicFrom(reader.text()), Buffer.from(reader.binary())]
+    const qos = ((flags & connectFlags.willQos) >> 3) as mqtt.QoS | 3
+    if (qos === 3) throw malformed('invalid will QoS')
+    return {
+      topic,
+      payload,
+      qos,
+      retain: (flags & connectFlags.willRetain) !== 0,
+      properties,
+      expirySeconds: numbers.get(p.messageExpiry),
+      delaySeconds: numbers.get(p.willDelay) ?? 0,
+    }
+  }
+
+  #subscribe(reader: PacketReader): mqtt.ClientPacket {
     const id = reader.packetId()
     const identifier = this.#properties(reader, allowed.subscribe).numbers.get(p.subscriptionId)
-    do {
-      reader.text()
-      reader.uint(1)
-    } while (!reader.isAtEnd)
-    const subscriptions = (this.#parse(whole) as ISubscribePacket).subscriptions.map(
-      ({ topic, qos, nl, rap, rh = 0 }) => {
-        const isShared = topic.startsWith('$share/')
-        if (nl === true && isShared) throw protocolError('No Local on a shared subscription')
-        return {
-          ...{ filter: topic, qos, retainHandling: rh },
-          ...((nl === true || (this.#isBridge && !isShared)) && { noLocal: true }),
-          ...((rap === true || this.#isBridge) && { retainAsPublished: true }),
-          ...(identifier !== undefined && { identifier }),
-        }
-      },
-    )
+    const subscriptions = [this.#subscription(reader, identifier)]
+    while (!reader.isAtEnd) subscriptions.push(this.#subscription(reader, identifier))
     return { type: 'subscribe', id, subscriptions }
+  }
+
+  #subscription(reader: PacketReader, identifier: number | undefined): Subscription {
+    const [filter, options] = [reader.text(), reader.uint(1)]
+    const [qos, retainHandling] = [(options & 3) as mqtt.QoS | 3, options >> 4]
+    if (qos === 3 || retainHandling > 2 || (this.version < 5 && options > 2))
+      throw malformed('invalid subscription options')
+    const [noLocal, retainAsPublished] = [(options & 4) !== 0, (options & 8) !== 0]
+    const isShared = filter.startsWith('$share/')
+    if (noLocal && isShared) throw protocolError('No Local on a shared subscription')
+    return {
+      filter,
+      qos,
+      retainHandling,
+      ...((noLocal || (this.#isBridge && !isShared)) && { noLocal: true }),
+      ...((retainAsPublished || this.#isBridge) && { retainAsPublished: true }),
+      ...(identifier !== undefined && { identifier }),
+    }
   }
 
   #properties(reader: PacketReader, ids: readonly number[]): Properties {
     return this.version === 5 ? reader.properties(ids) : noProperties
-  }
-
-  #parse(whole: Buffer): Packet {
-    const result: { packet?: Packet; info?: string } = {}
-    try {
-      parser({ protocolVersion: this.version })
-        .on('packet', (packet) => (result.packet = packet))
-        .on('error', (error: Error) => (result.info = error.message))
-        .parse(whole)
-    } catch (error) {
-      result.info = (error as Error).message
-    }
-    if (result.info !== undefined || result.packet === undefined)
-      throw malformed(result.info ?? 'an incomplete packet')
-    return result.packet
   }
 }
 
