@@ -26,6 +26,7 @@ test('a list of users means the same however it was saved', async (t) => {
     '# two devices\n zoë , p1 \r\r"=""007"""\r',
     'zoë;p1\n007\n',
     'name|password\nzoë|p1\n007|\n',
+    '```csv\nzoë,p1\n007\n```\n',
     utf16,
     Buffer.from(utf16).swap16(),
   ])

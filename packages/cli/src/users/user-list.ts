@@ -82,10 +82,10 @@ async function readBytes(path: string): Promise<Buffer> {
 }
 
 function parseUserList(path: string, given: readonly string[]): UserList {
-  // Besides comments, drop byte order marks, the Ctrl-Z of DOS tools, and Excel's hint at the delimiter.
+  // Besides comments, drop byte order marks, Markdown fences, the Ctrl-Z of DOS tools, and Excel's hint at the delimiter.
   const lines = given
     .map((line) => line.replace(/^\ufeff+/, ''))
-    .map((line) => (line === '\x1a' || /^("?sep=.\W*$|\s*#+(\s|$))/i.test(line) ? '' : line))
+    .map((line) => (line === '\x1a' || /^("?sep=.\W*$|\s*#+(\s|$)|```\w*$)/i.test(line) ? '' : line))
   const layout = layoutOf(path, lines)
   const { headerLine, nameAt, passwordAt } = layout
   const users: ListedUser[] = []
@@ -125,7 +125,8 @@ function whyBadRow(
       ? 'expected a name and at most a password: quote a password that contains the separator, or add a header such as "username,password,notes"'
       : 'there are more cells than in the header: quote a password that contains the separator'
   if (/^\s*#/.test(text)) return 'a comment begins with "# ", and a name that begins with "#" needs quotes'
-  if (!text.includes('"') && separators.test(cells[0]!)) return 'the separator is not that of the other lines'
+  if (cells.length === 1 && !text.includes('"') && separators.test(cells[0]!))
+    return 'the separator is not that of the other lines'
   return undefined
 }
 
