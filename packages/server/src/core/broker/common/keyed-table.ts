@@ -6,6 +6,7 @@ import {
   list,
   MalformedMessage,
   oneOf,
+  record,
   type Check,
   type LogEntry,
   type LogIndex,
@@ -127,14 +128,10 @@ export function operationList<Operation extends { readonly does: string }>(
   common: Check<object>,
   fieldsOf: Readonly<Record<Operation['does'], Check<object>>>,
 ): Check<Operation[]> {
-  const kind = oneOf(Object.keys(fieldsOf) as Operation['does'][])
+  const kind = record({ does: oneOf(Object.keys(fieldsOf) as Operation['does'][]) })
   return list((value, where) => {
-    const operation = common(value, where) as Record<string, unknown>
-    const does = (operation['does'] = kind((value as Record<string, unknown>)['does'], 'does'))
-    const fields = fieldsOf[does](value, where) as Record<string, unknown>
-    // `Object.assign` allocates kilobytes per call here.
-    for (const name in fields) operation[name] = fields[name]
-    return operation as unknown as Operation
+    const head = Object.assign(common(value, where), kind(value, where))
+    return Object.assign(head, fieldsOf[head.does](value, where)) as Operation
   }, Infinity)
 }
 

@@ -130,18 +130,17 @@ export class SessionAdmission {
   lossTest({ id: client }: ClientState, key: string): () => boolean | undefined {
     const { persistent } = this.needs
     const progress = persistent.get(key, 'p')
-    // A session without a position has been sent nothing, and is owed nothing.
-    if (progress === undefined) return () => false
-    const after = Math.max(progress.mark, progress.sentUpTo ?? 0)
+    const after = Math.max(progress?.mark ?? Infinity, progress?.sentUpTo ?? 0)
     const filters = persistent
       .all(key, 's')
       .flatMap(([filter, { qos }]) => (qos > 0 && !isShared(filter) ? [filter] : []))
     const former = persistent.formerOf(key).filter(({ qos }) => qos > 0)
+    const inFlight = progress === undefined ? [] : inFlightIndexes(progress)
+    if (filters.length + former.length + inFlight.length === 0) return () => false
     const until = former.reduce((last, row) => Math.max(last, row.until), 0)
     const formerAfter = (index: LogIndex): string[] => [
       ...new Set(former.filter((row) => row.until > index).map(({ filter }) => filter)),
     ]
-    const inFlight = inFlightIndexes(progress)
     const lacksInFlight = (asks: 'none' | 'known'): boolean | undefined =>
       lacksAny(this.needs, { client, filters: [...filters, ...formerAfter(0)] }, inFlight, asks)
     const tests = [

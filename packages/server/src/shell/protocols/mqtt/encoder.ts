@@ -136,6 +136,11 @@ function encodeControl(
   { version, maximumPacketSize }: Peer,
   maxPacketBytes: number,
 ): Buffer {
+  // A fleet that connects gets these two per device, and before version 5 they are only a few fixed bytes.
+  if (version < 5 && packet.type === 'connack' && packet.reason === reasons.success)
+    return Buffer.from([0x20, 2, Number(packet.sessionPresent === true), 0])
+  if (version < 5 && packet.type === 'suback' && packet.reasons.length === 1)
+    return Buffer.from([0x90, 3, packet.id >> 8, packet.id & 0xff, Math.min(packet.reasons[0]!, 0x80)])
   const encode = (given: Control): Buffer => {
     const fields = version === 5 ? inVersion5(given, maxPacketBytes) : inVersion3(given)
     return fields === undefined ? Buffer.alloc(0) : generate(fields, { protocolVersion: version })
