@@ -7,6 +7,7 @@ import { deploy } from '../support/reference/for-test.js'
 import type { Host } from '../support/reference/host.js'
 import { proxyPorts, startNginx } from '../support/reference/proxies.js'
 import { Site } from '../support/reference/site.js'
+import { buildOf } from '../support/releases.js'
 import { blocksOf, readPage } from '../support/walkthrough.js'
 
 const names = ['alpha:3781', 'beta:3781', 'gamma:3781']
@@ -149,4 +150,31 @@ test('every command works through an nginx at which TLS ends', async (t) => {
   site.client.environment['NODE_EXTRA_CA_CERTS'] = caFile
   await useContext(site, site.client, `-rh ${publicName} -rp ${proxyPorts.tcp} --tls`)
   await runEveryCommand(t, site, site.client, '')
+})
+
+test('during an upgrade, commands see old servers directly, and then through a new one', async (t) => {
+  const deployment = new JwpDeployment()
+  const { site, jwp } = deployment
+  const current = jwp.program
+  jwp.program = (await buildOf('fde71e2d')).jwp
+  await deploy(t, deployment)
+  await useContext(site, site.client, `-rh alpha -rp 3781 --tls-ca ${caFile}`)
+  const seesAll = async (): Promise<void> => {
+    for (const line of ['tree', 'top --count 1', 'events --last 1000']) {
+      const printed = await site.client.shell(`jwp ${line}`)
+      for (const name of names) t.true(printed.includes(name), `jwp ${line}: ${printed}`)
+      t.notRegex(printed, /unreachable:|cannot read/, line)
+    }
+  }
+  await seesAll()
+
+  t.regex(await site.client.shell('jwp drain alpha --exit'), /alpha:3781 has stopped/)
+  await deployment.server(site.alpha).ended
+  jwp.program = current
+  await deployment.startServer(site.alpha)
+  await jwp.untilOneTree()
+  await site.network.partition([site.client], [site.beta, site.gamma])
+  await seesAll()
+  t.regex(await site.client.shell('jwp drain beta --exit'), /beta:3781 has stopped/)
+  t.is(await deployment.server(site.beta).ended, 0)
 })
