@@ -16,7 +16,7 @@ export function dialWebSocket(url: string, tls: DialTls | undefined, outcome: Di
     isOver = true
   }
   import('ws')
-    .then(({ default: Socket }) => {
+    .then(({ WebSocket: Socket }) => {
       if (isOver) return
       const trust = tls && { secureContext: tls.context }
       const opening = (socket = new Socket(url, 'jwp.v1', { ...trust, perMessageDeflate: false }))
