@@ -85,6 +85,7 @@ const keys = {
   stamp: ascii('"stamp":'),
   origin: ascii('"origin":['),
   ttl: ascii('"ttl":'),
+  qosZero: ascii('"qos":0'),
 }
 
 /** Whether the `meta` of the line at `start` has this member. */

@@ -342,8 +342,10 @@ export class Rules {
   }
 
   #isReliable(run: LogRun, k: number): boolean {
-    return isReliable(run, k, this.needs.platform, (ageMs) => this.expiredUpTo(ageMs))
+    return isReliable(run, k, this.needs.platform, this.#expiredUpTo)
   }
+
+  readonly #expiredUpTo = (ageMs: number): Timestamp => this.expiredUpTo(ageMs)
 }
 
 const overlaps = (intervals: readonly Interval[], first: LogIndex, last: LogIndex): boolean =>
