@@ -13,6 +13,7 @@ import {
   unavailable,
   type Refusal,
 } from '@jwp/protocol'
+import { hasExternalUsers } from '../accounts/external-user.js'
 import type { CatchingUp } from './catching-up.js'
 import type { ClientFeatures, ClientState, Member } from '../common/client-state.js'
 import { InvalidCommand } from '../common/invalid-command.js'
@@ -81,6 +82,9 @@ export class Login {
     if (token !== undefined) return true
     if (authentication.hasFastHash(username) || authentication.isProven({ username, secret, ticket }))
       return false
+    // An unknown name waits for the log, which during an outage would keep other logins in the queue.
+    const isUnknown = directory.find(username) === undefined && !hasExternalUsers(this.needs.options)
+    if (isUnknown && client.protocol !== 'mqtt') return loginGuard.isBusy(client)
     return !authentication.takeRecent(username) || loginGuard.isBusy(client)
   }
 
