@@ -75,8 +75,8 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'QoS 0 messages use the quota of a session',
     file: 'server/dist/core/broker/history/values/reliability.js',
-    from: 'qos === 0 ||',
-    to: '',
+    from: "hasMetaMember(run.bytes, start, 'qosZero')",
+    to: 'false',
     in: 'mqtt',
   },
   {
