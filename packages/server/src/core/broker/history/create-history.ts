@@ -28,8 +28,12 @@ type Needs = Omit<StorageParts, 'storedHistory' | 'logTopics'> & {
 export function createHistory(needs: Needs) {
   const { policies, log, outbox, historyDisk: { history: store, historyFiles } = {} } = needs
   const files = historyFiles ?? (store === undefined ? new MemoryFiles(true) : new StoreFiles(store))
-  const storedHistory = new StoredHistory(files, policies, (info) =>
-    outbox.report({ event: 'warning', info }),
+  const storedHistory = new StoredHistory(
+    files,
+    policies,
+    (info) => outbox.report({ event: 'warning', info }),
+    // A read can find damage in a turn that only carries messages. Copying must begin then too.
+    () => needs.turnChanges.note(),
   )
   const logTopics = new LogTopics(log, needs.persistent.voids)
   const base = { ...needs, storedHistory, logTopics }

@@ -75,6 +75,7 @@ export function reportDamage(
     const damage = damageIn(extent, messages, dead)
     segment.damage.push(...damage)
     segments.damage.push(...damage)
+    segments.onDamage()
   }
 }
 

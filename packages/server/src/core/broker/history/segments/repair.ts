@@ -72,6 +72,7 @@ function reportGap(
   if (range.from >= range.to) return
   segment.damage.push({ range, topics: undefined })
   segments.damage.push({ range, topics: undefined })
+  segments.onDamage()
 }
 
 /** Counts every topic's messages from the indexes. That takes seconds for a large history, and follows only damage. */

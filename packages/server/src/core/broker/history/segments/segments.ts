@@ -58,6 +58,8 @@ export class Segments implements SegmentOwner {
   segmentBytes = Infinity
   /** The damage and the warnings that the owner has yet to take. */
   readonly damage: Damaged[] = []
+  /** Called after each addition to `damage`. */
+  onDamage = (): void => undefined
   readonly warnings: string[] = []
   /** The totals are being counted afresh, or are about to be. */
   isCounting = false

@@ -59,8 +59,10 @@ export class StoredHistory {
     readonly files: HistoryFiles,
     policies: Pick<Policies, 'all' | 'covering' | 'of'>,
     private readonly warn: (info: string) => void = () => undefined,
+    private readonly onDamage: () => void = () => undefined,
   ) {
     this.store = new SegmentStore(files, this.topics)
+    this.store.segments.onDamage = onDamage
     const { stored } = this.store
     const state = stored?.state as HistoryState | undefined
     this.downtimeMs = stored === undefined ? 0 : files.downtimeSince(stored.moment)
@@ -200,6 +202,7 @@ export class StoredHistory {
     this.#interruptions = this.layout + 1
     this.topics.clear()
     this.store = new SegmentStore(this.files, this.topics)
+    this.store.segments.onDamage = this.onDamage
     this.#coverage = (this.store.stored?.state as HistoryState | undefined)?.coverage ?? []
     this.damage.rows = []
     this.imports++
