@@ -90,8 +90,7 @@ export class ChangedAccounts extends Checker implements Observer {
     for (const other of this.run.witnesses.attached(server)) {
       const known = this.#known.get(other)
       const owner = known?.model.find(username)
-      if (owner === undefined || verifierOf(platform, owner.salt, secret) !== owner.verifier)
-        continue
+      if (owner === undefined || verifierOf(platform, owner.salt, secret) !== owner.verifier) continue
       if (known!.sinceMs.get(username)!.atMs < sinceMs)
         this.accuse(
           'the right secret is let in',

@@ -157,6 +157,7 @@ export function importPart(
   const kept = slices.flatMap((slice) => slicesAfter([slice], policies.purgedUpTo(slice.run.topic)))
   storedHistory.add(part.range, kept, 'elsewhere')
   storedHistory.isImporting = true
+  storedHistory.imports++
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
   const reliable = new Map(part.removedReliable)
   for (const [topic, { index, timestamp, intervals }] of part.removed)

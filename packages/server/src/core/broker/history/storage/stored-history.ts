@@ -40,7 +40,9 @@ export class StoredHistory {
   isScreening = false
   /** The pending or running write includes history copied from another server. */
   isImporting = false
-  /** Counts the completed writes of history copied from other servers, and the replacements of the store. */
+  /**
+   * Changes when history from other servers becomes readable, again when it is written, and when the store is replaced.
+   */
   imports = 0
   /** The ranges found to be damaged since the server started. */
   damagedRanges: readonly Range[] = []
