@@ -2,7 +2,7 @@
  * Checks that, after healing, history reads return no more than a policy allows, and no disk or backup holds a purged
  * message.
  */
-import { entriesIn, filtersOverlap, type PolicyBody } from '@jwp/protocol'
+import { entriesIn, filtersOverlap, type LogPosition, type PolicyBody } from '@jwp/protocol'
 import { ClosedHistory } from '@jwp/server/core/internal'
 import type { Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
@@ -75,10 +75,16 @@ export class HistoryRemoval extends Checker {
     const coverage = this.run.coverage.of(guarantee, 'policy changes')
     for (const [k, { kind, publisher, body }] of entries.entries()) {
       if (kind !== 'policy') continue
-      const requested = entries
+      const { filter, at } = jsonOf(body) as PolicyBody & { at?: LogPosition }
+      const barriers = entries
         .slice(0, k)
-        .findLastIndex((it) => it.kind === 'barrier' && it.publisher === publisher)
-      const { filter } = jsonOf(body) as PolicyBody
+        .flatMap((it, index) => (it.kind === 'barrier' && it.publisher === publisher ? [index] : []))
+      // A barrier that the server had not applied when it made the change belongs to a later request.
+      const [epoch, applied = 0] = at?.at(-1) ?? []
+      const requested =
+        barriers.findLast((index) => index < applied && entries[index]!.epoch === epoch) ??
+        barriers.at(-1) ??
+        -1
       const expired = beyondCounts(entries.slice(0, requested + 1), filter)
       if (expired.size === 0) continue
       const excuse =
