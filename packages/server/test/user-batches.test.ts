@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
+import { eventually } from '@jwp/transport'
 import { fastVerifierOf } from '#dist/core/broker/accounts/fast-hash.js'
 import { nodePlatform } from '#dist/shell/platform.js'
 import { askServer, type OperatorAnswer } from './support/ask-server.js'
@@ -52,7 +53,8 @@ test('random passwords need no scrypt at any server, and a password that is not 
 
   const looksRandom = 'q7Zx2mVb9KpL4nRt8WcY3hJd6FsG1aEu'
   t.is((await askServer(child, '/users', 'op', { ...passwd, secret: looksRandom })).code, 200)
-  t.is(await slowHashes(child), 1)
+  // A scrape soon after another gets the same answer.
+  t.is(await eventually('a hash is counted', async () => (await slowHashes(child)) || undefined), 1)
 })
 
 test('a user who replaces a random password gets scrypt', async (t) => {
