@@ -1,5 +1,5 @@
 /** `--public-cert` on real processes: links, client certificates, SIGHUP, the expiry metric, and wrong files. */
-import { X509Certificate } from 'node:crypto'
+import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
@@ -61,6 +61,13 @@ async function hangUp(process: JwpProcess, says: RegExp): Promise<void> {
 async function run(cluster: RealCluster, ...argv: string[]): Promise<string> {
   const command = cluster.start('tool', 0, argv)
   return `${await command.ended} ${command.printed()}`
+}
+
+/** The test certificates have elliptic-curve keys. */
+function rsaKeyIn(folder: string): string {
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 })
+  writeFileSync(join(folder, 'rsa.key'), privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 })
+  return join(folder, 'rsa.key')
 }
 
 test("servers, commands and client certificates work if the public certificate covers the servers' own name", async (t) => {
@@ -137,6 +144,7 @@ test('SIGHUP adds, renews and removes the public certificate, and the metric fol
   t.true(renewed['public']! < endOf(second.cert) && renewed['public']! > ofServer.tls)
   for (const [wrong, says] of [
     [{ ...issue('third', 9), key: own.key }, /invalid TLS files/],
+    [{ ...issue('third', 9), key: rsaKeyIn(cluster.folder) }, /invalid TLS files .*another type/],
     [issue('expired', -1), /clients would reject/],
     [clusterCa.issue(), /--public-cert shares a key or a CA/],
   ] as const) {
@@ -166,11 +174,13 @@ test('a public certificate that is incomplete, or whose CA could admit servers, 
   const [both, empty] = [join(cluster.folder, 'both.crt'), join(cluster.folder, 'empty')]
   writeFileSync(both, [clusterCa.ca, files.ca].map((file) => readFileSync(file, 'utf8')).join(''))
   writeFileSync(empty, '', { mode: 0o600 })
-  const tls = cluster.tlsFlags(own)
+  const [tls, rsaKey] = [cluster.tlsFlags(own), rsaKeyIn(cluster.folder)]
   for (const [flags, says] of [
     [publicFlags(files), /--public-cert requires --tls-cert and --tls-key and --tls-ca/],
     [[...tls, '--public-cert', files.cert], /--public-cert requires --public-key/],
     [[...tls, ...publicFlags({ ...files, key: own.key })], /invalid TLS files .*key values mismatch/],
+    [[...tls, ...publicFlags({ ...files, key: rsaKey })], /invalid TLS files .*another type/],
+    [cluster.tlsFlags({ ...own, key: rsaKey }), /invalid TLS files .*another type/],
     [[...tls, ...publicFlags({ ...files, cert: empty })], /invalid TLS files/],
     [[...tls, ...publicFlags({ ...files, key: empty })], /invalid TLS files/],
     [[...tls, ...publicFlags(clusterCa.issue({ serverOnly: true }))], /could pass for servers/],

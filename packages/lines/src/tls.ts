@@ -1,5 +1,5 @@
 /** TLS in a cluster: which side presents a certificate, and how it is verified. */
-import { X509Certificate } from 'node:crypto'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls'
 
 /** PEM, as text or bytes. */
@@ -29,8 +29,17 @@ export interface ClientTls {
   readonly key?: Pem | undefined
 }
 
-/** @throws an OpenSSL error if the certificate or key is invalid, or they do not match */
-export const contextOf = (identity: TlsIdentity): SecureContext => createSecureContext({ ...identity })
+/** @throws Error if the certificate or key is invalid, or they do not match */
+export const contextOf = (identity: TlsIdentity): SecureContext => checkedContext(identity)
+
+function checkedContext(tls: ClientTls): SecureContext {
+  const context = createSecureContext({ ...tls })
+  const { cert, key } = tls
+  // OpenSSL compares a key only with a certificate of the same algorithm. With any other, every handshake would fail.
+  if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key)))
+    throw new Error('the key is of another type than the certificate, and so does not belong to it')
+  return context
+}
 
 /**
  * Between servers, only the CA's signature is checked, not the host name. A server is dialled at addresses that its
@@ -45,7 +54,7 @@ export const asServer = (identity: TlsIdentity): DialTls => ({
 export function asClient({ ca, cert, key }: ClientTls): DialTls {
   // Validate the CA here: OpenSSL reads text without a certificate as an empty list, and then trusts nothing.
   if (ca !== undefined) void new X509Certificate(ca)
-  return { context: createSecureContext({ ca, cert, key }), checksHost: true }
+  return { context: checkedContext({ ca, cert, key }), checksHost: true }
 }
 
 /** Warn this long before a certificate expires: two weeks. */

@@ -1,7 +1,6 @@
 /** Reads the files of the TLS flags. */
 import { readFileSync } from 'node:fs'
-import { createSecureContext } from 'node:tls'
-import { contextOf, type TlsIdentity } from '@jwp/lines'
+import { asClient, contextOf, type TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { readPrivateFile } from './secret-file.js'
 
@@ -46,7 +45,7 @@ export function publicIdentityFrom({ cert, key }: Omit<TlsFiles, 'ca'>): Omit<Tl
     'pass PEM files: the certificate followed by its chain as --public-cert, and its unencrypted key as --public-key'
   const identity = { cert: readPem(cert, { advice }), key: readPem(key, { isKey: true, advice }) }
   try {
-    createSecureContext(identity)
+    asClient(identity)
   } catch (error) {
     throw CliFailure.usage(`invalid TLS files ${cert} and ${key}: ${(error as Error).message}`, advice)
   }

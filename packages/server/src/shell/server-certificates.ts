@@ -1,7 +1,6 @@
 /** The certificates that a server has in use: checks them against each other, and replaces them. */
 import { X509Certificate } from 'node:crypto'
-import { createSecureContext } from 'node:tls'
-import { certificatesIn, certificateWarning, type TlsIdentity } from '@jwp/lines'
+import { asClient, certificatesIn, certificateWarning, type TlsIdentity } from '@jwp/lines'
 import { defaultHost } from '@jwp/protocol/options'
 import {
   CertificateExpiry,
@@ -90,7 +89,7 @@ export class ServerCertificates {
 function checkPublic({ cert, key }: PublicIdentity, tls: TlsIdentity): void {
   let chain: X509Certificate[]
   try {
-    createSecureContext({ cert, key })
+    asClient({ cert, key })
     chain = certificatesIn(cert)
     if (chain.length === 0 || !key) throw new Error('expected a certificate and its key, in PEM')
   } catch (cause) {

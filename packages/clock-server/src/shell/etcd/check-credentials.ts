@@ -1,6 +1,6 @@
 /** Validates the clock's credentials for etcd without contacting it. */
 import { X509Certificate } from 'node:crypto'
-import { createSecureContext } from 'node:tls'
+import { asClient } from '@jwp/lines'
 import type { EtcdCredentials } from './etcd-gateway.js'
 
 /** An error message if the credentials are invalid, otherwise undefined. */
@@ -19,7 +19,7 @@ export function credentialsFault(
   return (
     // Node ignores a CA that it cannot parse.
     faultOf('--etcd-ca', () => ca === undefined || new X509Certificate(ca.toString())) ??
-    faultOf('--etcd-cert or --etcd-key', () => createSecureContext({ cert, key }))
+    faultOf('--etcd-cert or --etcd-key', () => asClient({ cert, key }))
   )
 }
 
