@@ -17,7 +17,7 @@ import { guardOutput } from './run/output-guard.js'
 export async function main(argv: readonly string[]): Promise<void> {
   // Only compiled code runs, so oclif must not look for TypeScript sources.
   settings.enableAutoTranspile = false
-  const [id, ...words] = asFlags(argv)
+  const [id, ...words] = asFlags(commandFirst(argv))
   const table = await tableFor(id)
   // This must follow loading the commands, which is when oclif adds the listener that the guard replaces.
   guardOutput()
@@ -52,6 +52,12 @@ async function tableFor(id: string | undefined): Promise<Table> {
     return { module: 'service-table', identifier: id, commands: (await import('./service-table.js'))[id] }
   const { COMMANDS } = await import('./command-table.js')
   return { module: 'command-table', identifier: 'COMMANDS', commands: COMMANDS }
+}
+
+/** Rewrites `jwp --context prod tree`, as users of kubectl and NATS type it, to `jwp tree --context prod`. */
+function commandFirst(argv: readonly string[]): readonly string[] {
+  const at = argv[0] === '--context' ? 2 : argv[0]?.startsWith('--context=') === true ? 1 : 0
+  return at === 0 || argv.length <= at ? argv : [argv[at]!, ...argv.toSpliced(at, 1)]
 }
 
 /** Rewrites `jwp help`, `jwp help server` and `jwp version` to the equivalent flags. */

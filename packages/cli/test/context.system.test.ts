@@ -5,6 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { lockForProcess } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { withContext } from '#dist/context/active-context.js'
 import { runJwp } from './support/run-jwp.js'
@@ -91,6 +92,28 @@ test('contexts are listed and removed, and hold the paths of secrets only', asyn
     ['remove', 'constructor'],
   ])
     t.is((await jwp(['context', ...wrong])).exitCode, 2, wrong.join(' '))
+})
+
+test('--context may also precede the command', async (t) => {
+  const { jwp, requests } = await setUp(t)
+  for (const flag of [['--context', 'prod'], ['--context=test']]) await jwp([...flag, 'access', 'list'])
+  t.deepEqual(requests, ['prod Bearer from-the-file', 'test Bearer from-the-file'])
+})
+
+test('commands that change the contexts at once keep all changes', async (t) => {
+  const { jwp, file } = await setUp(t)
+  const unlock = lockForProcess(file)
+  const names = ['a', 'b', 'c', 'd']
+  const adding = names.map((name) => jwp(['context', 'add', name, '-rp', '1']))
+  // Reading needs no lock. By its end, the others are likely to be waiting for it.
+  t.notRegex((await jwp(['context', 'list'])).stdout, /localhost:1$/m)
+  unlock()
+  t.deepEqual(
+    (await Promise.all(adding)).map(({ exitCode }) => exitCode),
+    [0, 0, 0, 0],
+  )
+  const { contexts } = JSON.parse(readFileSync(file, 'utf8')) as { contexts: object }
+  t.deepEqual(Object.keys(contexts).sort(), [...names, 'prod', 'test'])
 })
 
 test('a damaged contexts file stops a command, and is never overwritten', async (t) => {

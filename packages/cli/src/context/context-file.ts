@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CliFailure } from '../failure/cli-failure.js'
 
 /** Values by flag name. */
@@ -14,6 +15,8 @@ export interface Contexts {
 
 /** The built-in context without flags, in which commands find the servers of this machine. */
 export const localContext = 'local'
+
+const lockWithinMs = 10_000
 
 export function contextsPath(): string {
   const { JWP_CONTEXTS_FILE, XDG_CONFIG_HOME, APPDATA } = process.env
@@ -49,22 +52,33 @@ export function readContexts(): Contexts {
   return value as unknown as Contexts
 }
 
-/** @throws CliFailure */
-export async function writeContexts(contexts: Contexts): Promise<void> {
-  const [{ makeFolder }, { writePrivateJson }] = await Promise.all([
+/**
+ * Replaces the contexts under a lock, so that commands that run at once keep each other's changes.
+ * @returns the contexts before the change
+ * @throws CliFailure
+ */
+export async function changeContexts(change: (saved: Contexts) => Contexts): Promise<Contexts> {
+  const [{ LockedByProcess, lockForProcess, makeFolder }, { writePrivateJson }] = await Promise.all([
     import('@jwp/transport'),
     import('@jwp/server/internal'),
   ])
   const path = contextsPath()
-  try {
-    makeFolder(dirname(path), 0o700)
-    writePrivateJson(existsSync(path) ? realpathSync(path) : path, contexts)
-  } catch (error) {
-    throw CliFailure.failed(
-      `cannot write ${path}: ${(error as Error).message}`,
-      'set JWP_CONTEXTS_FILE',
-      error,
-    )
+  for (const untilMs = performance.now() + lockWithinMs; ; await sleep(20)) {
+    let unlock: (() => void) | undefined
+    try {
+      makeFolder(dirname(path), 0o700)
+      unlock = lockForProcess(path)
+      const saved = readContexts()
+      writePrivateJson(existsSync(path) ? realpathSync(path) : path, change(saved))
+      return saved
+    } catch (error) {
+      if (error instanceof CliFailure) throw error
+      if (error instanceof LockedByProcess && performance.now() < untilMs) continue
+      const message = `cannot write ${path}: ${(error as Error).message}`
+      throw CliFailure.failed(message, 'set JWP_CONTEXTS_FILE', error)
+    } finally {
+      unlock?.()
+    }
   }
 }
 

@@ -6,7 +6,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { operatorTlsFrom } from '../secrets/operator-tls.js'
 import { readSecretFile } from '../secrets/secret-file.js'
 import { print, printJson } from '../terminal/print.js'
-import { contextNamed, localContext, readContexts, writeContexts, type Context } from './context-file.js'
+import { changeContexts, contextNamed, localContext, readContexts, type Context } from './context-file.js'
 
 export interface ContextRequest {
   readonly action: string
@@ -50,28 +50,29 @@ async function add(name: string, given: Context): Promise<void> {
   operatorTlsFrom({ ca: path('tls-ca'), cert: path('tls-cert'), key: path('tls-key'), isOn: false })
   const absolute = files.flatMap((flag) => (flag in given ? [[flag, resolve(path(flag)!)] as const] : []))
   const context = { rh: defaultHost, rp: defaultServerPort, ...given, ...Object.fromEntries(absolute) }
-  const saved = readContexts()
-  await writeContexts({ ...saved, contexts: { ...saved.contexts, [name]: context } })
+  const saved = await changeContexts((all) => ({ ...all, contexts: { ...all.contexts, [name]: context } }))
   const done = `${Object.hasOwn(saved.contexts, name) ? 'replaced' : 'added'} the context ${name}`
   print(saved.current === name ? done : `${done}; select it with: jwp context use ${name}`)
 }
 
 async function use(name: string): Promise<void> {
-  const saved = readContexts()
-  const context = contextNamed(saved, name)
-  await writeContexts({ ...saved, current: name === localContext ? undefined : name })
-  print(visibleText(`commands now use the context ${name} (${addressOf(context)})`))
+  const saved = await changeContexts((all) => {
+    contextNamed(all, name)
+    return { ...all, current: name === localContext ? undefined : name }
+  })
+  print(visibleText(`commands now use the context ${name} (${addressOf(contextNamed(saved, name))})`))
 }
 
 async function remove(name: string): Promise<void> {
-  const saved = readContexts()
-  contextNamed(saved, name)
-  const wasCurrent = saved.current === name
-  await writeContexts({
-    ...saved,
-    current: wasCurrent ? undefined : saved.current,
-    contexts: Object.fromEntries(Object.entries(saved.contexts).filter(([each]) => each !== name)),
+  const saved = await changeContexts((all) => {
+    contextNamed(all, name)
+    return {
+      ...all,
+      current: all.current === name ? undefined : all.current,
+      contexts: Object.fromEntries(Object.entries(all.contexts).filter(([each]) => each !== name)),
+    }
   })
+  const wasCurrent = saved.current === name
   print(visibleText(`removed the context ${name}${wasCurrent ? `; commands now use ${localContext}` : ''}`))
 }
 
