@@ -51,6 +51,17 @@ test('a password keeps its separators, quotes and quoted spaces, and only the fi
   ])
 })
 
+test('a header or quotes allow the names that would otherwise be taken for a title', async (t) => {
+  t.deepEqual(
+    (await read(t, 'username\ndevice\nJane Doe\n')).map(([name]) => name),
+    ['device', 'Jane Doe'],
+  )
+  t.deepEqual(
+    (await read(t, '"Jane Doe"\ndevice\n')).map(([name]) => name),
+    ['Jane Doe', 'device'],
+  )
+})
+
 test('a wrong or ambiguous line of a list of users is named, without its password', async (t) => {
   const cases: [string | Buffer, RegExp][] = [
     ['a\n\nb\na\n', /line 4: a is on line 1 already/],
@@ -62,6 +73,12 @@ test('a wrong or ambiguous line of a list of users is named, without its passwor
     ['name,key\na,hunter2\n', /line 1: a header must name/],
     ['device,password\na,hunter2\n', /line 1: a header must name/],
     ['a,hunter2\nusername,password\n', /line 2: this looks like a header/],
+    ['Benutzername;Passwort\na;hunter2\n', /line 1: this looks like a header/],
+    ['Lamp,MQTT Password\na,hunter2\n', /line 1: this looks like a header/],
+    ['device,room\na,kitchen\n', /line 1: this looks like a header/],
+    ['\nDevices\na\n', /line 2: this looks like a header/],
+    ['Our fleet in 2027\n\na\n', /line 1: a name with a space/],
+    ['a\nb hunter2\n', /line 2: a name with a space/],
     ['a\n#b\n', /line 2: a comment/],
     ['3.56938E+14\n', /line 1: a spreadsheet has rounded/],
     ['a:$7$101$hunter2\n', /line 1: this is a hash/],

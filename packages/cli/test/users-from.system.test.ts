@@ -46,8 +46,8 @@ class Cluster {
     return readdirSync(folder).map((name) => join(folder, name))
   }
 
-  /** A proxy that passes on the nth request that adds users, but loses its answer. @returns its port */
-  async losingAnswer(t: ExecutionContext, nth: number): Promise<number> {
+  /** A proxy that passes on the nth request that adds or checks users, but loses its answer. @returns its port */
+  async losingAnswer(t: ExecutionContext, nth: number, does = 'add'): Promise<number> {
     const proxy = createServer((request, response) => {
       void text(request).then(async (body) => {
         const headers = { authorization: request.headers.authorization! }
@@ -56,7 +56,7 @@ class Cluster {
           headers,
           body,
         })
-        if (body.includes('"does":"add"') && --nth === 0) response.destroy()
+        if (body.includes(`"does":"${does}"`) && --nth === 0) response.destroy()
         else response.writeHead(answer.status).end(await answer.text())
       })
     })
@@ -123,6 +123,17 @@ test('after an interruption, a rerun through another address prints every passwo
   t.deepEqual([users.length, users[0], cluster.pending], [2_500, part, []])
   t.not(elsewhere[2_499]!.password, users[2_499]!.password, 'another cluster gets other passwords')
   for (const k of [0, 1_500, 2_499]) await cluster.logIn(users[k]!)
+})
+
+test('a run that loses its server while it checks the list says that it has added nobody', async (t) => {
+  const cluster = await Cluster.start(t)
+  const { exitCode, stderr } = await cluster.run(
+    'users add --from -',
+    'lamp\n',
+    await cluster.losingAnswer(t, 1, 'check'),
+  )
+  t.is(exitCode, 5)
+  t.regex(stderr, /stopped before adding anyone(?!.*take effect).*\n.*run the command again/)
 })
 
 test('passwords that could not be printed are kept, and nobody is added if they cannot be kept', async (t) => {

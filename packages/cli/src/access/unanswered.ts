@@ -8,6 +8,8 @@ export class ResponseTimeout extends Error {
   }
 }
 
+export const mayTakeEffect = '. The request may still take effect'
+
 export function unanswered(
   { host, port }: { readonly host: string; readonly port: number },
   cause: NodeJS.ErrnoException,
@@ -25,6 +27,6 @@ export function unanswered(
   const why = cause.code === 'ECONNREFUSED' ? 'connection refused' : cause.message
   const what = `cannot reach a server at ${host}:${port}: ${why}`
   return mayHaveChanged
-    ? failure(`${what}. The request may still take effect`, 'check the result on another server (-rp)')
+    ? failure(`${what}${mayTakeEffect}`, 'check the result on another server (-rp)')
     : failure(what, 'jwp tree, to list server addresses')
 }

@@ -6,7 +6,9 @@ import { fstatSync, fsyncSync } from 'node:fs'
 import { visibleJson, visibleText } from '@jwp/protocol'
 import type { OperatorClient } from '../access/operator-answer.js'
 import { operatorName } from '../access/operator-name.js'
+import { mayTakeEffect } from '../access/unanswered.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import { exitCodes } from '../failure/exit-codes.js'
 import { printWarning } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
 import {
@@ -39,7 +41,7 @@ const maxShownNames = 5
 /** @throws CliFailure */
 export async function addFrom({ server, from, randomSecret, as, json }: AddFromRequest): Promise<void> {
   const { users: listed, notes } = await readUserList(from)
-  const recovered = await recover(server, listed)
+  const recovered = await recover(server, listed).catch(beforeAdding)
   const wanted = listed.map(({ line, username, password }) => ({
     line,
     username,
@@ -47,7 +49,11 @@ export async function addFrom({ server, from, randomSecret, as, json }: AddFromR
     isGenerated: password === undefined,
     isRandom: password === undefined || randomSecret,
   }))
-  const { users: checked, room = Infinity, hasFastHash } = await checkUsers(server, wanted)
+  const {
+    users: checked,
+    room = Infinity,
+    hasFastHash,
+  } = await checkUsers(server, wanted).catch(beforeAdding)
   const users = wanted.map((user, k) => ({ ...user, ...checked[k]! }))
   const bad = users.flatMap(({ line, username, state, error, isGenerated }): BadLine[] => {
     if (state === 'invalid') return [[line, error!]]
@@ -129,6 +135,13 @@ async function add(
 }
 
 const runAgain = 'run the command again on this machine: it adds the rest, and prints all generated passwords'
+
+/** A check changes nothing, so the usual advice after an unanswered request does not apply. */
+function beforeAdding(cause: unknown): never {
+  if (!(cause instanceof CliFailure) || cause.exitCode !== exitCodes.unreachable) throw cause
+  const why = cause.message.replace(mayTakeEffect, '')
+  throw CliFailure.unreachable(`stopped before adding anyone: ${why}`, 'run the command again', cause)
+}
 
 /** Resolves only once the text has left this process, and is on the disk if it goes to a file. */
 async function printDurably(text: string): Promise<void> {

@@ -43,6 +43,12 @@ const headerWithinLines = 20
 /** Headings, without case, spaces and punctuation. The first that a header has is its column of names. */
 const nameHeadings = ['username', 'usernames', 'user', 'login', 'users', 'name', 'names']
 const passwordHeadings = ['password', 'passwords', 'secret', 'passwd', 'pass', 'pwd']
+/** Headings that name no column for certain, but that hardly anyone chooses as a user name or a password. */
+const likelyHeading =
+  /^(mqtt)?((user|login|account|client|device|sensor|serial|host|benutzer|gerät|utilisateur|usuario)(name|id|number|no)?|id|imei|mac(address)?|e?mail|nom|nombre)s?$/
+const likelyPasswordHeading =
+  /^\p{L}*(passwor[dt]s?|kennwort|motdepasse|contraseña|wachtwoord|senha|hasło|lösenord|пароль|密码|パスワード)$/u
+const addHeader = 'begin the list with the line "username", or "username,password"'
 const separators = /[,;\t]/
 
 /** @param path "-" for standard input @throws CliFailure */
@@ -101,6 +107,7 @@ function parseUserList(path: string, given: readonly string[]): UserList {
     const whyNot =
       whyBadRow(cells, lines[line - 1]!, layout) ??
       whyBadUser(user) ??
+      (headerLine === 0 ? whyMaybeNoUser(user, lines[line - 1]!, users.length === 0) : undefined) ??
       (first === undefined ? undefined : `${user.username} is on line ${first} already`)
     if (whyNot !== undefined) bad.push([line, whyNot])
     lineOf.set(user.username, first ?? line)
@@ -140,6 +147,19 @@ function whyBadUser({ username, password = '' }: ListedUser): string | undefined
     return 'a spreadsheet has rounded a long number here: format the column as text'
   if (['username', 'password'].includes(headingOf(username)))
     return 'this looks like a header, which must come first'
+  return undefined
+}
+
+/** Without a header, a title or an unknown header would become an account, perhaps with a password that anyone can guess. */
+function whyMaybeNoUser(
+  { username, password = '' }: ListedUser,
+  text: string,
+  isFirst: boolean,
+): string | undefined {
+  if (/\s/.test(username) && !text.trimStart().startsWith('"'))
+    return `a name with a space may be a title, or lack a comma before its password: if it is right, ${addHeader}`
+  if (isFirst && (likelyHeading.test(headingOf(username)) || likelyPasswordHeading.test(headingOf(password))))
+    return `this looks like a header, but not one that names the columns: ${addHeader}`
   return undefined
 }
 
