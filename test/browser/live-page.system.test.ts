@@ -95,6 +95,7 @@ test.serial('the live page reports the death of its own server, and links to ano
   const { page } = await open(browser, `http://localhost:${cluster.server('a').port}/`)
   await untilHealthy(page)
   await cluster.kill('a')
+  await page.getByRole('status').getByText('Unknown').waitFor()
   const other = page.getByRole('alert').getByRole('link')
   await other.click()
   await server(page, `Server localhost:${cluster.server('b').port}, the root, 0 clients`).waitFor()

@@ -35,7 +35,8 @@ export function Header({ view, cluster, seenMs }: HeaderProps) {
 
 function Health({ cluster, ageMs }: { readonly cluster: ClusterState; readonly ageMs: number }) {
   const tree = { ...cluster.tree, servers: presentAndGone(cluster)[0] }
-  const trouble = troubleIn(tree)
+  const isOutdated = ageMs > 2 * oldMs
+  const trouble = isOutdated ? 'Unknown: this picture is out of date' : troubleIn(tree)
   const clients = tree.servers.reduce((sum, server) => sum + server.clients, 0)
   return (
     <>
@@ -51,7 +52,7 @@ function Health({ cluster, ageMs }: { readonly cluster: ClusterState; readonly a
         <li>{tree.clock === undefined ? 'no clock' : `clock ${tree.clock}`}</li>
         {tree.members && <li>strict, members {tree.members.join(', ')}</li>}
       </ul>
-      {ageMs > 2 * oldMs && <Elsewhere servers={tree.servers} />}
+      {isOutdated && <Elsewhere servers={tree.servers} />}
     </>
   )
 }
@@ -61,7 +62,7 @@ function Elsewhere({ servers }: { readonly servers: ClusterState['tree']['server
   const others = servers.filter(({ place, role }) => role !== 'silent' && place !== location.host)
   return (
     <p class="card elsewhere" role="alert">
-      The server that served this page is unreachable. Try another:{' '}
+      The server that served this page does not answer. The page keeps trying; without a proxy, open another:{' '}
       {others.slice(0, 5).map(({ id, name, place }) => (
         <a key={id} href={`${location.protocol}//${place}/tree${location.hash}`}>
           {shortName(name)}
