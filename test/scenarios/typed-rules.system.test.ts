@@ -61,6 +61,17 @@ test('a list of users is refused everywhere, and a name with a comma is not', as
   t.regex(await deny('user:lamp, hall', 'a'), /^200 /)
 })
 
+test('a new deny rule for a name that is not registered gets a warning', async (t) => {
+  const { jwp, apply } = await start(t)
+  for (const name of ['lamp door', 'Lamp', 'user:lamp']) {
+    const warning = new RegExp(`^0 .*warning: no registered user is named "${name}"`, 's')
+    t.regex(await apply(`user:${name}`), warning)
+    t.is(await apply(`user:${name}`), '0 no changes\n')
+    t.regex(await jwp('access', 'deny', 'publish', 'a', '--who', `user:${name}`), warning)
+  }
+  t.regex(await jwp('access', 'deny', 'publish', 'a', '--who', 'user:lamp'), /^0 done[^\n]*\n$/)
+})
+
 test('a mistyped rule that an earlier release has stored can be listed, removed and corrected', async (t) => {
   const { jwp, deny, apply } = await start(t)
   for (const filter of ['api', 'file', 'flag']) await deny('user: lamp', filter, { exact: true })

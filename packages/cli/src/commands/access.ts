@@ -1,5 +1,5 @@
 import { accessKinds, whyNoRule, type Verdict } from '@jwp/protocol'
-import { keywordOf, listedNames, readPrincipal } from '@jwp/protocol/internal'
+import { keywordOf, readPrincipal } from '@jwp/protocol/internal'
 import { text, toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
@@ -69,10 +69,12 @@ export default operatorCommand({
       // Earlier releases stored whatever was typed, and such a rule must remain removable.
       const stored = action === 'reset' && who !== undefined ? await listRules(server) : []
       const rule = ruleOf({ ...settings, action }, stored)
-      if (rule.verdict !== 'default' && who !== undefined && listedNames(who) !== undefined) {
+      if (rule.verdict !== 'default' && who !== undefined) {
         const { ListedUsers } = await import('../rules/listed-users.js')
-        const whyNot = await new ListedUsers(server).whyNot(who)
+        const users = new ListedUsers(server)
+        const whyNot = await users.whyNot(who)
         if (whyNot !== undefined) throw wrong(whyNot)
+        await users.warnIfUnknown(rule)
       }
       if (rule.verdict !== 'default' && !literal) warnIfLiteral(rule.filter)
       if (needsLevel4(rule) && !(await supportsLevel4(server)))

@@ -108,7 +108,10 @@ function explain({ code, message }: YAMLError): [message: string, advice?: strin
       return ['a value begins with a character that YAML reserves', quoteIt]
     case 'BLOCK_AS_IMPLICIT_KEY':
     case 'MULTILINE_IMPLICIT_KEY':
-      return ['expected one "key: value" per line', 'check the indentation, and put a space after each colon']
+      return [
+        'expected one "key: value" per line',
+        "check the indentation, put a space after each key's colon, and quote a value that contains ': '",
+      ]
     default:
       // Some messages end with a quotation of the source.
       return [`invalid YAML: ${message.replace(/: .*/s, '')}`, 'check the indentation, quotes and brackets']

@@ -10,22 +10,26 @@ import { ListedUsers } from './listed-users.js'
 import { valuesIn } from './rule-file.js'
 import type { RuleStore } from './rule-store.js'
 
-export const aclStore = (server: OperatorClient, by: string): RuleStore<AclRule> => ({
+export const aclStore = (
+  server: OperatorClient,
+  by: string,
+  users = new ListedUsers(server),
+): RuleStore<AclRule> => ({
   format: aclFormat,
   describe: ruleText,
   plan: planAcl,
   levelOf: (rule) => (rule.filter === clientsTopic ? levelSix : needsLevel4(rule) ? 4 : 1),
   async checkFile(root, path) {
-    const users = new ListedUsers(server)
     for (const { text, line } of valuesIn(root, aclFormat, 'who')) {
       const whyNot = await users.whyNot(text)
       if (whyNot !== undefined) throw failureAt(path, line, `who: ${whyNot}`)
     }
   },
   list: () => listRules(server),
-  commit(change) {
+  async commit(change) {
     const rule = itemOf(change)
     const verdict = change.after?.verdict ?? 'default'
+    await users.warnIfUnknown({ ...rule, verdict })
     return server.ask('/access', { ...rule, verdict, literal: !hasPlaceholders(rule), exact: true, by })
   },
 })

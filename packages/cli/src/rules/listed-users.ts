@@ -1,4 +1,4 @@
-/** Tells a list of users, such as `user:lamp, door`, from one name with a comma, by asking which users exist. */
+/** Finds the mistakes in a rule's subject that only the cluster's users reveal, such as the list `user:lamp, door`. */
 import { visibleText } from '@jwp/protocol'
 import { listedNames, listOfUsers } from '@jwp/protocol/internal'
 import { RequestRejected, type OperatorClient } from '../access/operator-answer.js'
@@ -6,6 +6,7 @@ import { printWarning } from '../terminal/print.js'
 
 export class ListedUsers {
   readonly #checked = new Set<string>()
+  readonly #warned = new Set<string>()
 
   constructor(private readonly server: OperatorClient) {}
 
@@ -17,11 +18,23 @@ export class ListedUsers {
     const { whole: name, parts } = names
     if (await this.#isUser(name)) return undefined
     for (const part of parts) if (await this.#isUser(part)) return listOfUsers(part)
+    this.#warned.add(name)
     const shown = visibleText(JSON.stringify(name))
     printWarning(
       `${shown} is taken as one user name: write a rule for each user, or user:${shown} if it is one`,
     )
     return undefined
+  }
+
+  /** A mistyped name would stop nobody. But it may be that of a future user, or of one who is not registered. */
+  async warnIfUnknown({ verdict, who }: { readonly verdict: string; readonly who: string }): Promise<void> {
+    if (verdict !== 'deny' || !who.startsWith('user:')) return
+    const name = who.slice('user:'.length)
+    if (this.#warned.has(name) || (await this.#isUser(name))) return
+    this.#warned.add(name)
+    printWarning(
+      `no registered user is named ${visibleText(JSON.stringify(name))}: a deny rule stops only that exact name`,
+    )
   }
 
   async #isUser(name: string): Promise<boolean> {
