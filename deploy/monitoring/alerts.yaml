@@ -80,12 +80,13 @@ groups:
         annotations:
           summary: Disk writes on {{ $labels.instance }} are falling behind
           description: Check the disk, or use --data-sync off if data loss on power failure is acceptable.
+      # Lag leaves out dropped messages, so it stays low if the retention holds few.
       - alert: JwpSubscriberIsBehind
-        expr: jwp_subscriber_lag_max > 1000
+        expr: jwp_subscriber_lag_max > 1000 or jwp_subscribers_behind_retention > 0
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: 'A subscriber ({{ $labels.protocol }}) at {{ $labels.instance }} is {{ $value }} messages behind'
+          summary: 'A subscriber ({{ $labels.protocol }}) at {{ $labels.instance }} is far behind, or is missing messages'
           description: Run jwp clients --lagging --sort lag to find it.
       # Every server reports every group.
       - alert: JwpGroupIsBehind

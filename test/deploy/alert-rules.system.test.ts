@@ -102,3 +102,9 @@ rulesTest(
   ['JwpSubscriberIsBehind', 'asia'],
   ['JwpClientsMissMessages', 'asia'],
 )
+
+rulesTest(
+  'a subscriber behind the retention raises an alert, however small its lag',
+  server(europe, { jwp_subscriber_lag_max: '234x20', jwp_subscribers_behind_retention: '0 1x19' }),
+  ['JwpSubscriberIsBehind', 'europe'],
+)

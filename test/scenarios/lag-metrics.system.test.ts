@@ -60,6 +60,19 @@ test('JSON and SSE subscribers have lag until they read again', async (t) => {
   for (const each of series) await untilValue(port, each, (lag) => lag === 0)
 })
 
+test('a stalled MQTT subscriber is counted once the log has dropped messages that it waits for', async (t) => {
+  const { port } = await new RealCluster(t).startServer('a', undefined, ['--retention-bytes', '1048576'])
+  for (const filter of ['t', 'quiet']) {
+    const subscriber = new RawMqtt(t, port, 5)
+    await subscriber.connect({ clientId: filter, properties: { receiveMaximum: 20 } })
+    await subscriber.subscribe(filter, { qos: 1 })
+  }
+  const series = 'jwp_subscribers_behind_retention{protocol="mqtt"}'
+  t.is(valueIn(await scrape(port), series), 0)
+  await flood(port, { count: 6_000, textBytes: 4_000, topicOf: () => 't' })
+  await untilValue(port, series, (count) => count === 1)
+})
+
 test('every counter has its series before the first event', async (t) => {
   const { port } = await new RealCluster(t).startServer('a')
   const metrics = await scrape(port)

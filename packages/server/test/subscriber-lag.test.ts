@@ -22,8 +22,8 @@ for (const count of [30, 2_000])
     const topics = range(0, 2 * count).map((k) => (k % 2 === 0 ? 't' : 'other'))
     s.mqttPublisher()(1, topics, 'x')
     t.deepEqual(lagOf(s), {
-      mqtt: { subscribers: 2, max: count - 5 },
-      json: { subscribers: 1, max: operatorOf(s).show('phone').lag },
+      mqtt: { subscribers: 2, max: count - 5, missing: 0 },
+      json: { subscribers: 1, max: operatorOf(s).show('phone').lag, missing: 0 },
     })
   })
 
@@ -34,7 +34,7 @@ test('lag: it ends when the subscriber catches up or leaves', (t) => {
   )
   s.mqttPublisher()(1, Array<string>(30).fill('t'), 'x')
   reader!.acknowledge()
-  t.deepEqual(lagOf(s), { mqtt: { subscribers: 1, max: 10 } })
+  t.deepEqual(lagOf(s), { mqtt: { subscribers: 1, max: 10, missing: 0 } })
   leaver!.close()
   t.deepEqual(lagOf(s), {})
 })
@@ -50,7 +50,7 @@ test('lag: when many subscribers lag on many topics, the count is a bounded job 
   t.true(max > topics && max <= s.lone.core.status().log.applied, String(max))
 })
 
-const lagging: SubscriberLag = new Map([['mqtt', { subscribers: 1, max: 7 }]])
+const lagging: SubscriberLag = new Map([['mqtt', { subscribers: 1, max: 7, missing: 0 }]])
 
 test('lag: a scrape does not wait for a slow count, and starts no second one', async (t) => {
   const counts: ((lag: SubscriberLag) => void)[] = []

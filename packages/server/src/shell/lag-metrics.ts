@@ -49,4 +49,10 @@ export function describeLag(registry: MetricsRegistry, lag: () => SubscriberLag)
     'protocol',
     byProtocol('subscribers'),
   )
+  registry.gauges(
+    'jwp_subscribers_behind_retention',
+    'Connected subscribers whose oldest unsent messages have been dropped',
+    'protocol',
+    byProtocol('missing'),
+  )
 }

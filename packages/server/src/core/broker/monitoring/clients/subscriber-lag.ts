@@ -10,6 +10,8 @@ export interface ProtocolLag {
   readonly subscribers: number
   /** The unsent messages of the client that is furthest behind. */
   readonly max: number
+  /** The clients that wait for messages that this server has dropped. Their lag leaves those out, and stops growing. */
+  readonly missing: number
 }
 
 /** Has only the protocols of lagging clients. */
@@ -37,8 +39,13 @@ export function* subscriberLag(needs: QueryParts): Job<SubscriberLag> {
   const byProtocol = new Map<ClientProtocol, ProtocolLag>()
   yield* forEach(lagging, ({ protocol, queued, unsent }) => {
     const lag = queued + (isExact ? unsent.count : entriesIn(unsent))
-    const { subscribers = 0, max = 0 } = byProtocol.get(protocol) ?? {}
-    if (lag > 0) byProtocol.set(protocol, { subscribers: subscribers + 1, max: Math.max(max, lag) })
+    if (lag <= 0 && !unsent.hasMissed) return
+    const { subscribers = 0, max = 0, missing = 0 } = byProtocol.get(protocol) ?? {}
+    byProtocol.set(protocol, {
+      subscribers: subscribers + 1,
+      max: Math.max(max, lag),
+      missing: missing + Number(unsent.hasMissed),
+    })
   })
   return byProtocol
 }
