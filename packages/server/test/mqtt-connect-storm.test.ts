@@ -1,7 +1,7 @@
 /** Thousands of devices that connect at once must not make one turn long enough to miss heartbeats. */
 import test from 'ava'
 import { asClientId, asSessionToken } from '@jwp/protocol'
-import { connectPacket, range } from './support/history-core.js'
+import { connectPacket, HistoryCore, range } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
 
 test('thousands of simultaneous MQTT connections are accepted in batches, over several event-loop turns', (t) => {
@@ -35,4 +35,13 @@ test('thousands of simultaneous MQTT connections are accepted in batches, over s
     applied.filter((count) => count > 0),
     [1, 1, 1],
   )
+})
+
+test('a CONNECT that has waited behind other input is accepted, for up to a minute', (t) => {
+  const s = new HistoryCore({})
+  const [late, tooLate] = [s.openMqtt(), s.openMqtt()]
+  s.lone.pass(50_000)
+  t.like(late.send(connectPacket({ clientId: 'late' })), [{ type: 'connack', reason: 0 }])
+  s.lone.pass(11_000)
+  t.deepEqual(tooLate.send(connectPacket({ clientId: 'too-late' })), [])
 })

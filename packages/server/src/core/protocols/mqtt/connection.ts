@@ -35,8 +35,7 @@ import { appended } from '../../base/appended.js'
  * reading pauses instead, since the server itself delays the acknowledgements and common clients ignore the limit.
  */
 const receiveMaximum = 1_024
-const connectWithinMs = 10_000
-/** The timeout for CONNACK. It is long because logins queue under load. */
+/** The timeout for CONNECT and CONNACK. It is long because both input and logins queue under load. */
 const acceptWithinMs = 60_000
 /** A client may have given up waiting by then. That goes unnoticed, since its socket is not read before CONNACK. */
 const lateConnackMs = 1_000
@@ -118,8 +117,7 @@ export class Connection {
   /** When the connection times out unless the client sends something. */
   get timeoutMs(): number {
     const { openedMs, heardMs } = this.client
-    if (this.session === undefined)
-      return openedMs + (this.#connect === undefined ? connectWithinMs : acceptWithinMs)
+    if (this.session === undefined) return openedMs + acceptWithinMs
     return this.#keepAliveSeconds === 0 ? Infinity : heardMs + 1_500 * this.#keepAliveSeconds
   }
 
