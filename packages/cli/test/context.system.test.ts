@@ -127,7 +127,7 @@ test('a damaged contexts file stops a command, and is never overwritten', async 
 test("a context's password is used only for its own user, and never as a server's secret", async (t) => {
   const { file } = await setUp(t)
   const ann = { rh: 'h', u: 'ann', 'secret-file': '/ann', 'operator-token-file': '/token' }
-  writeFileSync(file, `\ufeff${JSON.stringify({ contexts: { ann } })}`)
+  writeFileSync(file, `\ufeff${JSON.stringify({ contexts: { ann, private: { 'tls-ca': '/ca' } } })}`)
   Object.assign(process.env, { JWP_CONTEXTS_FILE: file, JWP_CONTEXT: 'ann' })
   t.teardown(() => void Object.assign(process.env, { JWP_CONTEXTS_FILE: '', JWP_CONTEXT: 'local' }))
   const added = (use: 'client' | 'operator', ...argv: string[]): string =>
@@ -141,4 +141,9 @@ test("a context's password is used only for its own user, and never as a server'
   t.is(added('client', '--token=t'), '--rh=h')
   t.is(added('client', '--', '--rh=payload'), '--rh=h --u=ann --secret-file=/ann')
   t.is(added('operator'), '--rh=h --operator-token-file=/token')
+  t.deepEqual(withContext(['--context=private'], 'operator', ['tls-ca']), [
+    '--tls-ca=/ca',
+    '--context=private',
+  ])
+  t.false(withContext(['--context=private', '--tls'], 'operator', ['tls-ca']).includes('--tls-ca=/ca'))
 })

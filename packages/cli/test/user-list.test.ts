@@ -79,6 +79,7 @@ test('a wrong or ambiguous line of a list of users is named, without its passwor
     ['\nDevices\na\n', /line 2: this looks like a header/],
     ['Our fleet in 2027\n\na\n', /line 1: a name with a space/],
     ['a\nb hunter2\n', /line 2: a name with a space/],
+    ['a:hunter2\n', /line 1: a comma, not a colon/],
     ['a\n#b\n', /line 2: a comment/],
     ['3.56938E+14\n', /line 1: a spreadsheet has rounded/],
     ['a:$7$101$hunter2\n', /line 1: this is a hash/],

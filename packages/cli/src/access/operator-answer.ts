@@ -99,7 +99,7 @@ function refusal(
   if (typeof error === 'string')
     return code === 403
       ? new TokenRefused(error, {
-          advice: "pass the server's current token with --operator-token-file",
+          advice: `pass the server's current token with --operator-token-file${process.env['JWP_OPERATOR_TOKEN'] ? ', and check JWP_OPERATOR_TOKEN, which is set' : ''}`,
           exitCode: exitCodes.refused,
         })
       : new RequestRejected(code, answer, advice)

@@ -22,11 +22,13 @@ export function unanswered(
   if (ofTls !== undefined)
     return failure(
       `TLS handshake with ${host}:${port} failed: ${ofTls}`,
-      "pass the cluster's CA as --tls-ca, or omit the --tls flags if it does not use TLS",
+      cause.code === 'ERR_TLS_CERT_ALTNAME_INVALID'
+        ? 'pass one of these names as -rh'
+        : "pass the cluster's CA as --tls-ca, or only --tls for a public certificate; omit both without TLS",
     )
   const why = cause.code === 'ECONNREFUSED' ? 'connection refused' : cause.message
   const what = `cannot reach a server at ${host}:${port}: ${why}`
   return mayHaveChanged
     ? failure(`${what}${mayTakeEffect}`, 'check the result on another server (-rp)')
-    : failure(what, 'jwp tree, to list server addresses')
+    : failure(what, 'check that the server runs, or give another one with -rh and -rp')
 }

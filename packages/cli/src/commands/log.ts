@@ -1,4 +1,6 @@
 import { count, toggle } from '@jwp/protocol/options'
+import { CliFailure } from '../failure/cli-failure.js'
+import { exitCodes } from '../failure/exit-codes.js'
 import { operatorCommand } from '../flags/operator-command.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { print, printJson } from '../terminal/print.js'
@@ -21,6 +23,8 @@ interface Stretch {
 
 const usualCount = 100
 const followEveryMs = 250
+/** Unanswered requests in a row that end `--follow`. A load balancer sends the next request to another server. */
+const maxFailures = 3
 
 export default operatorCommand({
   summary: 'Print the replicated log or the audit log.',
@@ -65,8 +69,17 @@ export default operatorCommand({
       const { applied } = await server.ask<Stretch>(`/log?from=${Number.MAX_SAFE_INTEGER}`)
       from = Math.max(0, applied - usualCount + 1)
     }
-    while (!requests.signal.aborted) {
-      const stretch: Stretch = await server.ask(`/log?from=${from}`)
+    for (let failures = 0; !requests.signal.aborted;) {
+      let stretch: Stretch
+      try {
+        stretch = await server.ask(`/log?from=${from}`)
+        failures = 0
+      } catch (error) {
+        const isUnanswered = error instanceof CliFailure && error.exitCode === exitCodes.unreachable
+        if (!follow || !isUnanswered || ++failures >= maxFailures) throw error
+        await requests.pause(followEveryMs)
+        continue
+      }
       stretch.entries.forEach(show)
       from = stretch.next
       if (from <= stretch.applied) continue

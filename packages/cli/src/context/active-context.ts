@@ -8,7 +8,7 @@ export type ContextUse = 'client' | 'operator'
 /** What overrides a flag of a context, besides that flag itself: other flags, and variables in upper case. */
 type Overrides = Readonly<Record<string, readonly string[]>>
 
-const address: Overrides = { rh: [], rp: [], tls: [], 'tls-ca': [] }
+const address: Overrides = { rh: [], rp: [], tls: [], 'tls-ca': ['tls'] }
 const token = ['token', 'token-file', 'JWP_CLIENT_TOKEN']
 const password = ['s', 'secret-file', 'JWP_CLIENT_SECRET']
 const certificate = ['tls-cert', 'tls-key']

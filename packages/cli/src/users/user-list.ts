@@ -158,6 +158,8 @@ function whyMaybeNoUser(
 ): string | undefined {
   if (/\s/.test(username) && !text.trimStart().startsWith('"'))
     return `a name with a space may be a title, or lack a comma before its password: if it is right, ${addHeader}`
+  if (password === '' && /^[^:"]+:[^:]+$/.test(text.trim()))
+    return `a comma, not a colon, separates a name from its password: if the name is right, ${addHeader}`
   if (isFirst && (likelyHeading.test(headingOf(username)) || likelyPasswordHeading.test(headingOf(password))))
     return `this looks like a header, but not one that names the columns: ${addHeader}`
   return undefined
