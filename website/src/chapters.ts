@@ -90,6 +90,7 @@ export const chapters: readonly Chapter[] = [
       'docs/internals/strict-mode.md',
       'docs/internals/disk-format.md',
       'docs/internals/hot-path.md',
+      'docs/internals/mqtt.md',
       'docs/internals/socket-io.md',
       'docs/internals/testing.md',
       ['docs/internals/decisions/', 'Decisions'],
