@@ -54,6 +54,7 @@ test('queued logins start in order, alternating between IP addresses, and that o
   t.is(fixture.started.length, 64)
   const [late] = fixture.add('late', 1)
   fixture.leave(fleet[32]!)
+  t.is(fixture.logins.waiting, 2_000 - 64)
   t.is(fixture.logins.nextDeadlineMs(), undefined)
   for (const client of [fleet[0]!, fleet[1]!, other[0]!]) fixture.logins.checked(client)
   t.is(fixture.logins.nextDeadlineMs(), fixture.time.nowMs)

@@ -14,6 +14,8 @@ export interface ServerFigures {
   readonly mqtt: { readonly connections: number; readonly sessions: number; readonly refused: number }
   /** Publishers under backpressure, because the cluster cannot keep up. */
   readonly slowedPublishers: number
+  /** Logins that are queued for a slow check of their credentials. */
+  readonly waitingLogins: number
   /** Links to other servers whose send buffers are full. */
   readonly blockedLinks: number
   /** Entries without a log index, from this server and its subtree. */
@@ -59,6 +61,7 @@ export function figuresOf(needs: FiguresNeeds): ServerFigures {
     },
     blockedClients: streams.blockedCount,
     slowedPublishers: readFlow.countOf('too-fast'),
+    waitingLogins: needs.loginQueue.waiting,
     blockedLinks,
     queueEntries: queue.size,
     queueBytes: queue.bytes,

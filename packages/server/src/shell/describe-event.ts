@@ -34,7 +34,7 @@ export function describeEvent(event: ServerEvent): string {
     case 'entries-cut':
       return `log diverged from the root's at index ${event.from}: truncated ${plural(event.count, 'entry', 'entries')}; affected messages are resent and get a new index`
     case 'history-lost':
-      return `partition outlasted log retention: ${plural(event.count, 'message')} from ${plural(event.publishers, 'publisher')} cannot be replicated to the other servers (raise --retention-bytes)`
+      return `the log overflowed during a partition: ${plural(event.count, 'message')} from ${plural(event.publishers, 'publisher')} cannot be replicated to the other servers (raise --retention-bytes)`
     case 'messages-replaced':
       return `lost ${plural(event.count, 'message')}: during a partition, two clients used the same session and sequence numbers (clients that send a holder ID are numbered separately)`
     case 'clock-lost':

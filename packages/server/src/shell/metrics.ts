@@ -316,8 +316,8 @@ function describeClients({ gauge, counter }: Figures): void {
   )
   gauge(
     'jwp_waiting_hashes',
-    'Logins and registrations waiting for password hashing',
-    ({ counters }) => counters.waitingHashes,
+    'Logins and registrations waiting for password hashing or an authentication provider',
+    ({ counters, figures }) => counters.waitingHashes + figures.waitingLogins,
   )
   counter('jwp_password_hashes_total', 'Password hashes computed', ({ counters }) => counters.hashes)
 }

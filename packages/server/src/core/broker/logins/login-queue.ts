@@ -35,6 +35,10 @@ export class LoginQueue implements SessionListener {
 
   constructor(private readonly needs: LoginQueueNeeds) {}
 
+  get waiting(): number {
+    return [...this.#waiting.values()].reduce((sum, { size }) => sum + size, 0)
+  }
+
   /** Starts the login when it is its turn, which may be at once. Until then, the client's further input waits. */
   add(client: ClientState, login: QueuedLogin): void {
     const { decisions, time } = this.needs
