@@ -19,8 +19,8 @@ import { measurePhone } from './phone.js'
 import { measurePlayground } from './playground.js'
 import { runQuotas } from './quotas.js'
 import { measureReconnect } from './reconnect.js'
+import { rehearsalUsage, runRehearsal } from './rehearsal/index.js'
 import { measureSilentCut } from './silent-cut.js'
-import { runSoak, soakUsage } from './soak/index.js'
 import { measureStorm } from './storm/index.js'
 import { drawSpreads, type Spread } from './spread.js'
 
@@ -51,7 +51,7 @@ npm run bench -- history [GB…]                      history on disk (default: 
 npm run bench -- full-log [ROW…] [--case WORD]      costs with a full log: ${fullLogRows.join(', ')}
 npm run bench -- scaling [WORD]                     CPU per request, by the number of topics and ACL rules
 npm run bench -- quotas [NAME…]                     the heap that one user can fill
-${soakUsage}`
+${rehearsalUsage}`
 
 const argv = process.argv.slice(2)
 if (argv[0] === '--help' || argv[0] === '-h' || argv[0] === 'help') {
@@ -83,7 +83,7 @@ if (argv[0] === 'quotas') {
   await runQuotas(argv.slice(1))
   process.exit(0)
 }
-if (argv[0] === 'soak') process.exit(await runSoak(argv.slice(1)))
+if (argv[0] === 'rehearsal') process.exit(await runRehearsal(argv.slice(1)))
 if (argv[0] === undefined || argv[0].startsWith('-')) process.exit(await runPeers(argv))
 if (argv[0] === 'peers') process.exit(await runPeers(argv.slice(1)))
 const json = argv.includes('--json')

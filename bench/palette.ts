@@ -6,6 +6,7 @@ export const light = {
   grid: '#dcd7cb',
   blue: '#1272a5',
   orange: '#c2570c',
+  green: '#2a7d46',
 }
 export const dark = {
   sheet: '#1a2227',
@@ -14,4 +15,5 @@ export const dark = {
   grid: '#2f3a41',
   blue: '#62bdf0',
   orange: '#ff9c52',
+  green: '#6fcf8f',
 }

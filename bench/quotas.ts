@@ -3,7 +3,7 @@ import { GreedyUser } from '#support/greedy-user.js'
 import type { ServerStatus } from '@jwp/protocol'
 import { freePort } from '@jwp/transport'
 import { BenchCluster } from './processes.js'
-import { liveHeapBytes } from './soak/live-heap.js'
+import { liveHeapBytes } from './live-heap.js'
 
 type Flood = (user: GreedyUser) => Promise<unknown>
 

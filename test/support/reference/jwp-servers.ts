@@ -89,7 +89,12 @@ export class JwpServers {
 
   /** Runs an operator's command on a server's host, against that server. */
   operate(host: Host, ...argv: string[]): Promise<string> {
-    return host.run([process.execPath, this.program, ...argv, '-rh', host.name, '-rp', '3781', ...tlsFlags])
+    return this.operateWith(this.program, host, ...argv)
+  }
+
+  /** @param program the `jwp` script of any release */
+  operateWith(program: string, host: Host, ...argv: string[]): Promise<string> {
+    return host.run([process.execPath, program, ...argv, '-rh', host.name, '-rp', '3781', ...tlsFlags])
   }
 
   /** Undefined if the server does not answer. */
@@ -98,10 +103,14 @@ export class JwpServers {
     return text === undefined ? undefined : (JSON.parse(text) as ServerStatus)
   }
 
+  /** Undefined if the server does not answer. */
+  metrics(host: Host): Promise<string | undefined> {
+    return this.#get(host, '/metrics')
+  }
+
   /** The value of a metric without labels. */
   async metric(host: Host, name: string): Promise<number | undefined> {
-    const [, value] =
-      new RegExp(`^${name} (\\S+)$`, 'm').exec((await this.#get(host, '/metrics')) ?? '') ?? []
+    const [, value] = new RegExp(`^${name} (\\S+)$`, 'm').exec((await this.metrics(host)) ?? '') ?? []
     return value === undefined ? undefined : Number(value)
   }
 

@@ -28,7 +28,11 @@ export class Phone {
   ) {}
 
   /** Boots a further client host, and waits until its page has connected. */
-  static async open(chat: Chat, name: string, chromiumFlags: readonly string[] = []): Promise<Phone> {
+  static async open(
+    chat: Pick<Chat, 'site' | 'pageScript'>,
+    name: string,
+    chromiumFlags: readonly string[] = [],
+  ): Promise<Phone> {
     const host = await chat.site.addClientHost(name)
     const script = join(host.folder, 'chromium')
     writeFileSync(script, `#!/bin/sh\nexec '${host.folder}/run' '${chromiumPath()}' "$@"\n`, { mode: 0o700 })

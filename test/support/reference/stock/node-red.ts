@@ -11,12 +11,21 @@ import { trustingTheCa } from './node-program.js'
  * Starts Node-RED with one MQTT 5 connection through HAProxy, and an "mqtt in" node for each filter. A debug node
  * behind each logs `[debug:FILTER]` and the payload.
  */
-export async function startNodeRed(site: Site, user: User, filters: readonly string[]): Promise<Program> {
+export const startNodeRed = (site: Site, user: User, filters: readonly string[]): Promise<Program> =>
+  startNodeRedAs(site, { user, password: site.credentials.passwords[user] }, filters)
+
+/** @param more further settings of the broker node */
+export async function startNodeRedAs(
+  site: Site,
+  login: { readonly user: string; readonly password: string },
+  filters: readonly string[],
+  more: object = {},
+): Promise<Program> {
   await installStockPrograms()
   const broker = { broker: publicName, port: proxyPorts.mqtt, usetls: true, verifyservercert: true }
   const flows = [
     { id: 'flow', type: 'tab' },
-    { id: 'broker', type: 'mqtt-broker', ...broker, protocolVersion: '5' },
+    { id: 'broker', type: 'mqtt-broker', ...broker, protocolVersion: '5', ...more },
     ...filters.flatMap((topic, k) => [
       { id: `in${k}`, z: 'flow', type: 'mqtt in', broker: 'broker', topic, qos: '2', wires: [[`log${k}`]] },
       { id: `log${k}`, z: 'flow', type: 'debug', name: topic, active: true, console: true, wires: [] },
@@ -25,7 +34,6 @@ export async function startNodeRed(site: Site, user: User, filters: readonly str
   const folder = join(site.client.folder, 'node-red')
   mkdirSync(folder)
   writeFileSync(join(folder, 'flows.json'), JSON.stringify(flows))
-  const login = { user, password: site.credentials.passwords[user] }
   writeFileSync(join(folder, 'flows_cred.json'), JSON.stringify({ broker: login }))
   const command = [process.execPath, requireStock.resolve('node-red/red.js'), '--userDir', folder]
   const nodeRed = site.client.start('node-red', command, trustingTheCa)

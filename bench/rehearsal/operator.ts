@@ -1,0 +1,127 @@
+/** The rehearsal's operator, who works from a laptop through HAProxy, as the manual describes. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { stringify } from 'yaml'
+import { caFile, publicName } from '#support/reference/credentials.js'
+import type { JwpDeployment } from '#support/reference/deployment.js'
+import type { Host } from '#support/reference/host.js'
+import { inCheckout } from '#support/reference/paths.js'
+import { proxyPorts } from '#support/reference/proxies.js'
+import { aclRules, deviceNames, users } from './population.js'
+
+const jwpFile = inCheckout('packages/cli/bin/jwp.js')
+
+export class Operator {
+  /** A server of the previous release relays no command, so commands then run on a server's host. */
+  hasOldServers = false
+  #laptop!: Host
+  #chores = 0
+
+  constructor(private readonly deployment: JwpDeployment) {}
+
+  get passwordsFile(): string {
+    return join(this.deployment.site.folder, 'passwords.json')
+  }
+
+  /** Saves the context, and adds the users, their ACLs and Socket.IO's retention policy. */
+  async setUp(devices: number): Promise<void> {
+    const { site } = this.deployment
+    this.#laptop = await site.addClientHost('laptop')
+    const token = this.#laptop.configure('operator-token', site.credentials.operatorToken)
+    const address = ['-rh', publicName, '-rp', String(proxyPorts.tcp), '--tls-ca', caFile]
+    await this.#laptop.run(['jwp', 'context', 'add', 'prod', ...address, '--operator-token-file', token])
+    await this.#laptop.run(['jwp', 'context', 'use', 'prod'])
+    const names = [...Object.values(users).flat(), ...deviceNames(devices)]
+    if (this.hasOldServers) await this.#addSingly(names)
+    else {
+      const list = this.#laptop.configure('users.txt', names.join('\n'))
+      await this.#laptop.shell(`jwp users add --from ${list} --json >'${this.passwordsFile}'`)
+    }
+    await this.#applyAcl([])
+    await this.run('retention', 'set', 'socket.io/#', '--age', '5min')
+  }
+
+  run(...argv: string[]): Promise<string> {
+    const { jwp, site } = this.deployment
+    return this.hasOldServers
+      ? jwp.operateWith(jwpFile, site.alpha, ...argv)
+      : this.#laptop.run(['jwp', ...argv])
+  }
+
+  /** The users who are connected to these servers. */
+  async clientsAt(hosts: readonly Host[]): Promise<string[]> {
+    const names: string[] = []
+    for (let page: string[] | undefined = []; page !== undefined;) {
+      const text = await this.run('clients', '--json', '--limit', '1000', ...page)
+      const { clients, next } = JSON.parse(text) as {
+        clients: { username: string; server: string }[]
+        next?: string
+      }
+      for (const { username, server } of clients)
+        if (hosts.some(({ name }) => server.split(':')[0] === name)) names.push(username)
+      page = next === undefined ? undefined : ['--cursor', next]
+    }
+    return names
+  }
+
+  /** Resolves when the server has exited. */
+  async drain(host: Host): Promise<void> {
+    if (this.hasOldServers) await this.deployment.jwp.operateWith(jwpFile, host, 'drain', '--exit')
+    else await this.run('drain', host.name, '--exit')
+    await this.deployment.server(host).ended
+  }
+
+  /** Does the next of the routine tasks, in turn. */
+  doChore(): Promise<unknown> {
+    const round = Math.floor(this.#chores / 3)
+    const chores = [
+      () => this.#applyAcl(round % 2 === 0 ? ['guest'] : []),
+      () => this.run('backup', join(this.deployment.site.folder, `backup-${round}.jwp`)),
+      () => this.#renewCertificates(),
+    ]
+    return chores[this.#chores++ % chores.length]!()
+  }
+
+  #applyAcl(guests: readonly string[]): Promise<unknown> {
+    const file = join(this.deployment.site.folder, 'acl.yaml')
+    writeFileSync(file, stringify({ rules: aclRules(guests) }))
+    return this.run('access', 'apply', file)
+  }
+
+  async #renewCertificates(): Promise<void> {
+    const { credentials, servers } = this.deployment.site
+    for (const host of servers) {
+      credentials.installCertificate(host, 'server')
+      for (const program of [host.programs.get('clock') ?? [], this.deployment.server(host)].flat()) {
+        program.printed = ''
+        program.child.kill('SIGHUP')
+        await program.untilPrinted('reloaded the certificate')
+      }
+    }
+  }
+
+  /** The previous release has no bulk form. */
+  async #addSingly(names: readonly string[]): Promise<void> {
+    const { alpha, credentials } = this.deployment.site
+    const accounts = names.map((username) => ({ username, password: crypto.randomUUID() }))
+    const requests = accounts.map(({ username, password: secret }) =>
+      [
+        `url = "https://alpha:3781/users"\ncacert = "${caFile}"\noauth2-bearer = "${credentials.operatorToken}"\nfail`,
+        `data = ${JSON.stringify(JSON.stringify({ does: 'add', username, secret }))}\n`,
+      ].join('\n'),
+    )
+    const file = alpha.configure('users.curl', requests.join('next\n'))
+    await alpha.run([
+      'curl',
+      '--silent',
+      '--show-error',
+      '--fail-early',
+      '--parallel',
+      '--parallel-max',
+      '4',
+      '--config',
+      file,
+    ])
+    writeFileSync(this.passwordsFile, JSON.stringify(accounts))
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * The back end. It sends commands to the devices, and reads their states in three ways: with a shared subscription, with
+ * a consumer group and with a plain subscription, which also watches the wills. Three more clients take part in the chat.
+ */
+import { Random } from '@jwp/protocol'
+import { chatEveryMs, commandEveryMs, deviceName, users } from '../population.js'
+import { joinChat } from './chat.js'
+import { every, follow, record, recordReceipt, settings } from './harness.js'
+import { openConnection } from './library-connection.js'
+import { MqttSession } from './mqtt-session.js'
+
+const states = { filter: 'dev/+/state', streams: ['state/'] }
+
+const commander = new MqttSession(users.commander[0], undefined)
+await commander.ready
+
+for (const name of users.shared)
+  await new MqttSession(
+    name,
+    { ...states, filter: `$share/shared/${states.filter}`, qos: 1, group: 'shared' },
+    { protocolVersion: 5 },
+  ).ready
+
+for (const name of users.workers) {
+  const connection = await openConnection(name)
+  await connection.consume(states.filter, { group: 'workers', concurrency: 32 }, ({ activity }) =>
+    recordReceipt(name, activity['text'] as string),
+  )
+  record(name, { saw: 'subscribed', streams: states.streams, group: 'workers', isUninformed: true })
+}
+
+const [archive] = users.archive
+const subscription = (await openConnection(archive)).subscribe([states.filter, 'dev/+/status'])
+void subscription.forEach(({ topic, activity, past }) => {
+  const [, device, leaf] = topic!.split('/') as [string, string, string]
+  const text = activity['text'] as string
+  if (past === 'retained') return
+  if (leaf === 'state') recordReceipt(archive, text)
+  else record(archive, { saw: 'status', device, text })
+})
+await subscription.ready
+record(archive, { saw: 'subscribed', streams: states.streams })
+
+const chatters: (() => void)[] = []
+for (const name of users.chatters) chatters.push(await joinChat(await openConnection(name), name, record))
+
+const random = new Random(settings.seed)
+const command = (): void => {
+  const device = deviceName(random.below(settings.devices))
+  commander.publish(`command/${device}`, `dev/${device}/command`, { qos: 2 })
+}
+await follow(() => {
+  const stops = [
+    every(commandEveryMs / settings.devices, command),
+    ...chatters.map((send) => every(chatEveryMs, send, random.between(0, chatEveryMs))),
+  ]
+  return () => stops.forEach((stop) => stop())
+})

@@ -1,0 +1,62 @@
+/**
+ * What the rehearsal's client programs share. A program gets its settings as its argument, prints `ready` once it has
+ * subscribed, publishes from the input line `start` to `finish`, and appends what it sees to a file.
+ */
+import { appendFileSync, readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import type { Recorder } from '#support/rehearsal/observations.js'
+
+export interface ProgramSettings {
+  readonly file: string
+  /** A JSON file with the output of `jwp users add --json`. */
+  readonly passwordsFile: string
+  /** The clients that this program runs. */
+  readonly names: readonly string[]
+  /** The number of devices in the whole fleet. */
+  readonly devices: number
+  readonly seed: number
+}
+
+export const settings = JSON.parse(process.argv[2]!) as ProgramSettings
+
+const accounts = JSON.parse(readFileSync(settings.passwordsFile, 'utf8')) as {
+  username: string
+  password: string
+}[]
+const passwords = new Map(accounts.map(({ username, password }) => [username, password]))
+export const passwordOf = (name: string): string => passwords.get(name)!
+
+let unwritten = ''
+export const record: Recorder = (client, sight) => {
+  unwritten += `${JSON.stringify({ atMs: Date.now(), client, ...sight })}\n`
+}
+
+export function flush(): void {
+  if (unwritten !== '') appendFileSync(settings.file, unwritten)
+  unwritten = ''
+}
+setInterval(flush, 500)
+
+/** Reports that the program is ready. `start` returns the function that stops publishing. */
+export async function follow(start: () => () => void): Promise<void> {
+  let finish = (): void => undefined
+  console.log('ready')
+  for await (const line of createInterface(process.stdin))
+    if (line === 'start') finish = start()
+    else finish()
+}
+
+/** Calls `act` at a fixed interval, and first after `firstMs`. @returns a function that stops that */
+export function every(intervalMs: number, act: () => void, firstMs = intervalMs): () => void {
+  let timer = setTimeout(() => {
+    timer = setInterval(act, intervalMs)
+    act()
+  }, firstMs)
+  return () => clearInterval(timer)
+}
+
+/** A message's text is its stream and its number. */
+export function recordReceipt(client: string, text: string): void {
+  const [stream, n] = text.split(' ') as [string, string]
+  record(client, { saw: 'received', stream, n: Number(n) })
+}

@@ -1,0 +1,80 @@
+/** An MQTT.js client with a persistent session, through HAProxy, that records what it sees. */
+import { connect, type IClientOptions, type MqttClient } from 'mqtt'
+import { publicName } from '#support/reference/credentials.js'
+import { proxyPorts } from '#support/reference/proxies.js'
+import type { Reading } from '#support/rehearsal/observations.js'
+import { passwordOf, record, recordReceipt } from './harness.js'
+
+export interface Subscription extends Reading {
+  readonly filter: string
+  readonly qos: 1 | 2
+}
+
+export class MqttSession {
+  readonly client: MqttClient
+  /** Resolves at the first SUBACK, or at the first CONNACK if there is nothing to subscribe to. */
+  readonly ready: Promise<void>
+  connections = 0
+  readonly #numbers = new Map<string, number>()
+
+  constructor(
+    readonly name: string,
+    subscription: Subscription | undefined,
+    options: IClientOptions = {},
+  ) {
+    this.client = connect(`mqtts://${publicName}:${proxyPorts.mqtt}`, {
+      ...{ clientId: name, username: name, password: passwordOf(name), clean: false },
+      // The library's own resubscription is not repeated if the connection ends before its SUBACK.
+      resubscribe: false,
+      ...(options.protocolVersion === 5 && { properties: { sessionExpiryInterval: 86_400 } }),
+      ...options,
+    })
+    let [isSubscribed, isReady, isOpen] = [false, false, false]
+    this.ready = new Promise((resolve) => {
+      const subscribed = (): void => {
+        if (isSubscribed) return
+        if (isReady) record(name, { saw: 'new-session' })
+        else if (subscription !== undefined) record(name, { saw: 'subscribed', ...subscription })
+        isSubscribed = isReady = true
+        resolve()
+      }
+      // The event `connect` comes only after the unacknowledged messages have been resent and acknowledged.
+      this.client.on('packetreceive', (packet) => {
+        if (packet.cmd !== 'connack' || (packet.returnCode ?? packet.reasonCode) !== 0) return
+        isOpen = true
+        this.connections++
+        isSubscribed &&= packet.sessionPresent
+        record(name, { saw: 'connected' })
+      })
+      this.client.on('connect', () => {
+        if (subscription === undefined) subscribed()
+        else if (!isSubscribed)
+          this.client.subscribe(
+            subscription.filter,
+            { qos: subscription.qos },
+            (error) => error ?? subscribed(),
+          )
+      })
+    })
+    this.client.on('close', () => {
+      if (isOpen) record(name, { saw: 'disconnected' })
+      isOpen = false
+    })
+    this.client.on('message', (_, payload) => recordReceipt(name, payload.toString()))
+    this.client.on('error', ({ message }) => console.log(`${new Date().toISOString()} ${name}: ${message}`))
+  }
+
+  publish(stream: string, topic: string, { qos, retain = false }: { qos: 1 | 2; retain?: boolean }): void {
+    const n = (this.#numbers.get(stream) ?? 0) + 1
+    this.#numbers.set(stream, n)
+    record(this.name, { saw: 'sent', stream, n, ...(qos === 1 && { mayRepeat: true }) })
+    this.client.publish(topic, `${stream} ${n}`, { qos, retain }, (error) =>
+      record(
+        this.name,
+        error
+          ? { saw: 'failure', info: `could not publish ${stream} #${n}: ${error.message}` }
+          : { saw: 'acknowledged', stream, n },
+      ),
+    )
+  }
+}

@@ -1,0 +1,113 @@
+/** The rehearsal's result as text. */
+import { lengthOf } from '@jwp/cli/dist/chaos/span.js'
+import type { Verdict } from '#support/rehearsal/audit.js'
+import type { FindingKind } from '#support/rehearsal/observations.js'
+import type { RunRecord } from './record.js'
+import { trendOf, type Trend } from './samples.js'
+
+const kinds: readonly FindingKind[] = [
+  ...(['lost', 'repeated', 'reordered', 'not in total order', 'gap', 'ended session'] as const),
+  ...(['false will', 'wrong retained value', 'stranded', 'failure'] as const),
+]
+/** The columns of the interruptions, with the names of their clients. */
+const populations = {
+  devices: /^d\d/,
+  'MQTT app': /^(commander|shared)/,
+  library: /^(worker|archive|chatter)/,
+  pages: /^page/,
+  'Socket.IO': /^web/,
+  'Node-RED': /^node-red/,
+}
+const examplesPerKind = 5
+/** In a shorter run, the history and the heap are still filling in the second half. */
+const trendFromMinutes = 30
+
+const number = (value: number): string => Math.round(value).toLocaleString('en')
+
+export function reportOf(
+  run: RunRecord,
+  verdict: Verdict,
+): { readonly text: string; readonly hasPassed: boolean } {
+  const trends = run.minutes < trendFromMinutes ? [] : trendsOf(run)
+  const hasPassed = verdict.violations.length === 0 && trends.every(({ isFlat }) => isFlat)
+  const mode = [run.isStrict ? 'strict' : 'default', ...(run.upgrades ? ['upgrade'] : [])].join(', ')
+  const lines = [
+    `Seed ${run.seed} (${mode}), ${run.minutes} minutes, ${run.faults.length} faults: ` +
+      `${number(verdict.clients)} clients, ${number(verdict.messages)} messages, ${number(verdict.receipts)} receipts`,
+    ...[
+      '',
+      ...interruptionLines(run, verdict),
+      '',
+      'Violations',
+      ...violationLines(run, verdict),
+      '',
+      'Allowed',
+    ],
+    ...[...verdict.allowed].sort().map(([what, count]) => `${number(count).padStart(9)}  ${what}`),
+    '',
+    ...trends.map(
+      ({ server, column, medians, isFlat }) =>
+        `${server}, ${column} in the third and fourth quarter: ${medians.map(number).join(', ')}${isFlat ? '' : ' (GROWS)'}`,
+    ),
+    machineLine(run),
+    hasPassed ? 'PASSED' : 'FAILED',
+  ]
+  return { text: `${lines.join('\n')}\n`, hasPassed }
+}
+
+/** A restart frees memory, so only the server that had none can show a leak. */
+const trendsOf = ({ samples, survivor, minutes }: RunRecord): Trend[] => [
+  trendOf(samples, survivor, 'residentMiB', minutes),
+  ...[...new Set(samples.map(({ server }) => server))].map((server) =>
+    trendOf(samples, server, 'diskMiB', minutes),
+  ),
+]
+
+const timeOf = (unixMs: number): string => new Date(unixMs).toISOString().slice(11, 23)
+
+function interruptionLines({ faults }: RunRecord, { interruptionsMs }: Verdict): string[] {
+  const row = (title: string, cells: readonly string[]): string =>
+    title.padEnd(72) + cells.map((cell) => cell.padStart(10)).join('')
+  const secondsOf = (waits: ReadonlyMap<string, number>, names: RegExp): string =>
+    (Math.max(0, ...[...waits].flatMap(([name, ms]) => (names.test(name) ? [ms] : []))) / 1_000).toFixed(1)
+  return [
+    row('Longest wait for an acknowledgement or a delivery, in seconds', Object.keys(populations)),
+    ...faults.map(({ title, fromMs }, k) =>
+      row(
+        `${timeOf(fromMs).slice(0, 8)} ${title}`,
+        Object.values(populations).map((names) => secondsOf(interruptionsMs[k]!, names)),
+      ),
+    ),
+  ]
+}
+
+function violationLines({ faults }: RunRecord, { violations }: Verdict): string[] {
+  return kinds.flatMap((kind) => {
+    const found = violations.filter((each) => each.kind === kind)
+    // The first examples after each fault, since one fault can cause thousands.
+    const byFault = new Map<number, string[]>()
+    for (const { text, fromMs, toMs } of found) {
+      const fault = faults.findLastIndex((each) => each.fromMs <= toMs)
+      const lines = byFault.get(fault) ?? byFault.set(fault, []).get(fault)!
+      lines.push(`${' '.repeat(11)}${timeOf(fromMs)} to ${timeOf(toMs)}: ${text}`)
+    }
+    const examples = [...byFault.values()].flatMap((lines) => [
+      ...lines.slice(0, examplesPerKind),
+      ...(lines.length > examplesPerKind
+        ? [`${' '.repeat(11)}and ${number(lines.length - examplesPerKind)} more`]
+        : []),
+    ])
+    return [`${number(found.length).padStart(9)}  ${kind}`, ...examples]
+  })
+}
+
+function machineLine({ busyCores, cores, standstills }: RunRecord): string {
+  const mean = busyCores.reduce((sum, each) => sum + each, 0) / busyCores.length
+  const longestMs = Math.max(0, ...standstills.map(lengthOf))
+  // A wait of a heartbeat timeout looks like a pause to the other servers.
+  const isOverloaded = mean > cores - 1 || longestMs >= 1_000
+  return (
+    `${mean.toFixed(2)} of ${cores} cores were busy, at most ${Math.max(...busyCores).toFixed(2)}; ` +
+    `the longest wait for a core was ${number(longestMs)} ms${isOverloaded ? ': THE MACHINE WAS OVERLOADED' : ''}`
+  )
+}

@@ -1,0 +1,220 @@
+/** Runs one rehearsal: the deployment, its clients, the faults and the operator's work. */
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { cpus } from 'node:os'
+import { join } from 'node:path'
+import { MachineWatch } from '@jwp/cli/dist/chaos/machine-watch.js'
+import { newestLevel } from '@jwp/protocol'
+import { JwpDeployment } from '#support/reference/deployment.js'
+import type { Host } from '#support/reference/host.js'
+import { buildOf, releases } from '#support/releases.js'
+import type { InjectedFault } from '#support/rehearsal/observations.js'
+import { pause } from '../processes.js'
+import { Clients } from './clients.js'
+import { faults } from './faults.js'
+import { Operator } from './operator.js'
+import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './record.js'
+import { Sampler, type Sample } from './samples.js'
+import { drawFaults, type PlannedFault } from './schedule.js'
+
+const retentionMs = 30_000
+/** The log holds more than a `long-partition` adds to it, and less than an `overflowing-partition` does. */
+const logBytesPerDevice = 5_000
+const faultEveryMs = 60_000
+/** The least time between one fault's end and the next one's start. */
+const restMs = 20_000
+const sampleEveryMs = 15_000
+/** How long the clients have to get all their messages after the last one was sent. */
+const settleWithinMs = 180_000
+
+export class Rehearsal {
+  readonly #deployment: JwpDeployment
+  readonly #operator: Operator
+  readonly #clients: Clients
+  readonly #faults: InjectedFault[] = []
+  readonly #samples: Sample[] = []
+  readonly #busyCores: number[] = []
+  #machine: MachineWatch | undefined
+  #startMs = 0
+
+  constructor(
+    private readonly options: RehearsalOptions,
+    private readonly out: string,
+  ) {
+    const { devices, seed, isStrict } = options
+    this.#deployment = new JwpDeployment({
+      'retention-age': `${retentionMs}ms`,
+      'retention-bytes': 1_048_576 + devices * logBytesPerDevice,
+      ...(isStrict && { strict: true }),
+    })
+    this.#operator = new Operator(this.#deployment)
+    this.#clients = new Clients(
+      this.#deployment.site,
+      { passwordsFile: this.#operator.passwordsFile, devices, seed },
+      out,
+    )
+  }
+
+  async run(): Promise<void> {
+    const { site, jwp } = this.#deployment
+    const current = this.options.program ?? jwp.program
+    try {
+      jwp.program = this.options.upgrades ? (await buildOf(releases.at(-1)!)).jwp : current
+      this.#operator.hasOldServers = this.options.upgrades
+      await this.#deployment.start()
+      await this.#operator.setUp(this.options.devices)
+      await this.#clients.connect()
+      this.#machine = new MachineWatch(() =>
+        site.servers.map((host) => [host.name, host.programs.get('server')?.pid]),
+      )
+      await this.#clients.startPublishing()
+      this.#startMs = Date.now()
+      this.#say('all clients have subscribed')
+      jwp.program = current
+      await Promise.all([this.#sample(), this.#disturb()])
+      await this.#settle()
+    } finally {
+      this.#machine?.close()
+      this.#save()
+      this.#keepLogs()
+      await this.#clients.close()
+      await site.stop()
+    }
+  }
+
+  get #endMs(): number {
+    return this.#startMs + 60_000 * this.options.minutes
+  }
+
+  /** From half time on, this server's process keeps running, so that a leak would show. */
+  get #survivor(): Host {
+    return this.#deployment.site.servers[this.options.seed % 3]!
+  }
+
+  async #disturb(): Promise<void> {
+    await pause(restMs)
+    if (this.options.upgrades) await this.#upgrade()
+    for (const planned of drawFaults(this.options.seed, this.options.kinds)) {
+      if (Date.now() + restMs >= this.#endMs) return
+      const nextMs = Date.now() + faultEveryMs
+      if (Date.now() + planned.forMs + restMs < this.#endMs) await this.#inject(planned)
+      else if (this.options.kinds.length > 1) continue
+      else return
+      await pause(restMs / 2)
+      await this.#operate(() => this.#operator.doChore())
+      await pause(Math.min(Math.max(restMs / 2, nextMs - Date.now()), this.#endMs - Date.now()))
+    }
+  }
+
+  /** The steps of the upgrade guide. */
+  async #upgrade(): Promise<void> {
+    const { site, jwp } = this.#deployment
+    const root = await jwp.untilOneTree()
+    for (const host of [...site.servers.filter((other) => other !== root), root]) {
+      await this.#inject(
+        { kind: 'drain', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
+        'upgrade',
+      )
+      await pause(restMs)
+    }
+    await this.#inject(
+      { kind: 'restart-clock', forMs: 0, target: 0, cutsClients: false },
+      'upgrade the clock',
+    )
+    this.#operator.hasOldServers = false
+    await this.#operate(() => this.#operator.run('level', String(newestLevel)))
+    await pause(restMs)
+  }
+
+  async #inject(planned: PlannedFault, name: string = planned.kind): Promise<void> {
+    const [deployment, operator] = [this.#deployment, this.#operator]
+    const { servers } = deployment.site
+    const { kind, target, forMs, cutsClients } = planned
+    const fault = faults[kind]
+    const root = await deployment.jwp.untilOneTree()
+    let host = target === 'root' ? root : servers[target]!
+    const isSpared = fault.restarts === true && name === kind && 2 * Date.now() > this.#startMs + this.#endMs
+    if (isSpared && host === this.#survivor) host = servers[(servers.indexOf(host) + 1) % servers.length]!
+    const struck = fault.strikes === undefined ? [host] : fault.strikes === 'all servers' ? servers : []
+    const clients = (await this.#operate(() => operator.clientsAt(struck))) ?? []
+    const title = [
+      name,
+      ...(fault.strikes === undefined ? [host === root ? `${host.name} (the root)` : host.name] : []),
+      ...(kind.endsWith('partition') && cutsClients ? ['and its clients'] : []),
+      ...(forMs > 0 ? [`for ${(forMs / 1_000).toFixed(1)} s`] : []),
+    ].join(' ')
+    this.#say(title)
+    const fromMs = Date.now()
+    try {
+      await fault.inject({ deployment, operator, host, forMs, cutsClients })
+    } finally {
+      this.#faults.push({ kind, title, fromMs, toMs: Date.now(), clients })
+      this.#save()
+    }
+  }
+
+  /** A command that fails is a finding. */
+  #operate<Result>(command: () => Promise<Result>): Promise<Result | undefined> {
+    return command().catch(
+      (error: Error) => void this.#clients.record('operator', { saw: 'failure', info: error.message }),
+    )
+  }
+
+  async #sample(): Promise<void> {
+    const sampler = new Sampler(this.#deployment)
+    for (let before = processorTime(); Date.now() < this.#endMs;) {
+      await pause(Math.min(sampleEveryMs, this.#endMs - Date.now()))
+      const [minute, now] = [(Date.now() - this.#startMs) / 60_000, processorTime()]
+      this.#busyCores.push((cpus().length * (now.busy - before.busy)) / (now.all - before.all))
+      before = now
+      const samples = await Promise.all(
+        this.#deployment.site.servers.map((host) => sampler.sample(host, minute)),
+      )
+      this.#samples.push(...samples.filter((sample) => sample !== undefined))
+      await this.#clients.collect()
+    }
+  }
+
+  /** Waits until no message is outstanding, and then reads the retained values. */
+  async #settle(): Promise<void> {
+    await this.#clients.finishPublishing()
+    this.#say('publishing has ended')
+    this.#save()
+    for (
+      const untilMs = Date.now() + Math.min(settleWithinMs, this.#endMs - this.#startMs);
+      Date.now() < untilMs;
+    ) {
+      await pause(10_000)
+      await this.#clients.collect()
+      const { violations } = await auditFolder(this.out)
+      if (!violations.some(({ kind }) => kind === 'lost' || kind === 'stranded')) break
+    }
+    await this.#clients.readRetained()
+  }
+
+  #save(): void {
+    const record: RunRecord = {
+      ...{ ...this.options, retentionMs, startMs: this.#startMs, survivor: this.#survivor.name },
+      ...{ faults: this.#faults, samples: this.#samples, busyCores: this.#busyCores, cores: cpus().length },
+      standstills: this.#machine?.during({ fromMs: 0, toMs: Infinity }) ?? [],
+    }
+    writeFileSync(runFile(this.out), JSON.stringify(record))
+  }
+
+  #keepLogs(): void {
+    mkdirSync(join(this.out, 'logs'))
+    for (const { name, folder } of this.#deployment.site.hosts.values())
+      for (const file of readdirSync(folder))
+        if (file.endsWith('.log')) copyFileSync(join(folder, file), join(this.out, 'logs', `${name}-${file}`))
+  }
+
+  #say(text: string): void {
+    process.stderr.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`)
+  }
+}
+
+/** The time that all cores have spent since the machine's start, in milliseconds. */
+function processorTime(): { busy: number; all: number } {
+  const times = cpus().map(({ times }) => times)
+  const busy = times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0)
+  return { busy, all: times.reduce((sum, { idle }) => sum + idle, busy) }
+}

@@ -1,0 +1,65 @@
+/** Samples each server's memory, disk and rate, and judges whether the first two stay flat. */
+import type { JwpDeployment } from '#support/reference/deployment.js'
+import type { Host } from '#support/reference/host.js'
+import { quantile } from '../spread.js'
+
+export const columns = ['residentMiB', 'diskMiB', 'logMiB', 'messagesPerSecond', 'clients'] as const
+export type Column = (typeof columns)[number]
+
+/** A column is null if it is unknown, as the rate is after a restart. */
+export type Sample = Readonly<Record<Column, number | null>> & {
+  readonly server: string
+  readonly minute: number
+}
+
+const mebibyte = 1_048_576
+
+export class Sampler {
+  readonly #latest = new Map<Host, { readonly messages: number; readonly minute: number }>()
+
+  constructor(private readonly deployment: JwpDeployment) {}
+
+  /** Undefined if the server does not answer. */
+  async sample(host: Host, minute: number): Promise<Sample | undefined> {
+    const text = host.isUp ? await this.deployment.jwp.metrics(host) : undefined
+    const disk = host.isUp ? await host.shell('timeout 5 du -sB1 /var/lib/jwp-server').catch(() => '') : ''
+    if (text === undefined) return undefined
+    const valueOf = (name: string): number => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1])
+    const [before, messages] = [this.#latest.get(host), valueOf('jwp_messages_in_total')]
+    this.#latest.set(host, { messages, minute })
+    const rate = before === undefined ? NaN : (messages - before.messages) / (60 * (minute - before.minute))
+    const rounded = (value: number): number | null => (value >= 0 ? Math.round(value * 100) / 100 : null)
+    return {
+      server: host.name,
+      minute: rounded(minute)!,
+      residentMiB: rounded(valueOf('process_resident_memory_bytes') / mebibyte),
+      diskMiB: rounded(parseInt(disk) / mebibyte),
+      logMiB: rounded(valueOf('jwp_log_bytes') / mebibyte),
+      messagesPerSecond: rounded(rate),
+      clients: rounded(valueOf('jwp_clients')),
+    }
+  }
+}
+
+export interface Trend {
+  readonly server: string
+  readonly column: Column
+  /** The medians of the run's third and fourth quarter. */
+  readonly medians: readonly [number, number]
+  readonly isFlat: boolean
+}
+
+export function trendOf(samples: readonly Sample[], server: string, column: Column, minutes: number): Trend {
+  const medianOf = (quarter: number): number => {
+    const own = samples.filter(
+      (each) => each.server === server && Math.floor((4 * each.minute) / minutes) === quarter,
+    )
+    return quantile(
+      own.flatMap((each) => each[column] ?? []).sort((a, b) => a - b),
+      0.5,
+    )
+  }
+  const medians = [medianOf(2), medianOf(3)] as const
+  // The margin covers the garbage collector's cycle, and a server's changing share of the clients.
+  return { server, column, medians, isFlat: medians[1] <= 1.1 * medians[0] + (column === 'diskMiB' ? 4 : 16) }
+}
