@@ -133,9 +133,9 @@ function healAndCheck(world: World, judge: Judge): RunResult {
     world.advance(calmMs)
   }
   if (isSteady) readHistory(world)
-  // A connection that died before its CONNECT arrived is closed after 10 s.
+  // A connection that died before its CONNECT arrived is closed after 60 s.
   if (isSteady && world.mqttClients.length > 0)
-    world.advanceUntil(() => whyTooManyClients(world) === undefined, 10_250)
+    world.advanceUntil(() => whyTooManyClients(world) === undefined, 60_250)
   // Wait for convergence once more, since a periodic log entry that keeps idle sessions alive may be in flight.
   if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs, 10)
   judge.judgeEnd()

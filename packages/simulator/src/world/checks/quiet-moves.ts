@@ -36,6 +36,8 @@ export class QuietMoves extends Checker implements Observer {
   readonly #connected = new Map<string, Map<string, ServerProcess>>()
   /** By user: when a connection last ended other than by a redirect. */
   readonly #leftMs = new Map<string, number>()
+  /** The hosts of clients that have ended. A late login of theirs closes at once, and may never reach the log. */
+  readonly #ended = new Set<string>()
   readonly #moving = new Map<string, Move>()
   readonly #arrivals: Arrival[] = []
   readonly #offline: { readonly username: string; readonly index: LogIndex; readonly to: string }[] = []
@@ -62,6 +64,7 @@ export class QuietMoves extends Checker implements Observer {
   }
 
   clientEnded({ host }: ClientProcess): void {
+    this.#ended.add(host)
     for (const [username, hosts] of this.#connected)
       if (hosts.delete(host)) this.#leftMs.set(username, this.world.queue.nowMs)
   }
@@ -100,7 +103,12 @@ export class QuietMoves extends Checker implements Observer {
     hosts.set(host, server)
     const move = this.#moving.get(username)
     this.#moving.delete(username)
-    if (move === undefined || nowMs - move.sentMs > simulatedTiming.movedWithinMs / 2) return
+    if (
+      move === undefined ||
+      this.#ended.has(host) ||
+      nowMs - move.sentMs > simulatedTiming.movedWithinMs / 2
+    )
+      return
     this.#arrivals.push({ ...move, to: server, cameMs: nowMs })
   }
 
