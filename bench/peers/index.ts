@@ -20,6 +20,7 @@ export const peersUsage = `npm run bench -- [peers] [options]                 JW
   --page            the rows of docs/reference/benchmarks.md; rewrites its table and plot (about an hour); with --rows, only those
   --runs N          interleaved rounds over all rows and systems (default: 3)
   --warm-up S       seconds of load before a cell measures (default: ${defaultWarmUpSeconds})
+  --default-limits  JWP's log holds 256 MiB and 10 minutes, not 16 MiB and 20 s; it is full after --warm-up 660
   --seconds S       how long each cell measures (default: what its row takes)
   --quiet S         wait so long, in seconds, for a quiet machine before each cell (default: 20)
   --cpu-prof DIR    servers of JWP write a profile there when they end
@@ -32,6 +33,7 @@ interface Plan {
   readonly rows: readonly Row[]
   readonly runs: number
   readonly warmUpSeconds: number
+  readonly hasDefaultLimits: boolean
   readonly seconds: number | undefined
   readonly quietSeconds: number
   readonly cpuProfiles: string | undefined
@@ -121,9 +123,10 @@ async function measureCell(
   round: number,
   beganQuiet: boolean,
 ): Promise<Cell> {
-  const { seconds, cpuProfiles, warmUpSeconds } = plan
+  const { seconds, cpuProfiles, warmUpSeconds, hasDefaultLimits } = plan
   const result = await runCell(row, {
     warmUpSeconds,
+    hasDefaultLimits,
     ...row.options,
     system,
     ...(seconds === undefined ? {} : { seconds }),
@@ -143,6 +146,7 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
       systems: text,
       runs: { ...text, default: '3' },
       'warm-up': { ...text, default: String(defaultWarmUpSeconds) },
+      'default-limits': flag,
       page: flag,
       seconds: text,
       quiet: { ...text, default: '20' },
@@ -157,12 +161,14 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
   if (!isMeasurable()) throw new Error('peers are measured on Linux: /proc tells who uses the machine')
   const runs = numberFrom('--runs', values.runs)
   if (!Number.isSafeInteger(runs) || runs < 1) throw new Error('--runs is a whole number from 1 on')
+  if (values.page && values['default-limits']) throw new Error('--page has its own limits')
   if (values.page) checkPage(values.systems, chosenPageRows(values.rows))
   return {
     rows: values.page ? chosenPageRows(values.rows) : chosenRows(values.rows, values.systems),
     isPage: values.page,
     runs,
     warmUpSeconds: numberFrom('--warm-up', values['warm-up']),
+    hasDefaultLimits: values['default-limits'],
     seconds: values.seconds === undefined ? undefined : numberFrom('--seconds', values.seconds),
     quietSeconds: numberFrom('--quiet', values.quiet),
     cpuProfiles: values['cpu-prof'],

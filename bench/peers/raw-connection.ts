@@ -3,6 +3,7 @@
  * frames in place without allocating objects. Writes are batched per event-loop turn.
  */
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls, type SecureContext } from 'node:tls'
 import { host } from './peer-processes.js'
 import type { Connection, Take } from './system.js'
 
@@ -37,25 +38,26 @@ export class RawConnection implements Connection {
   #becameReady: () => void = () => {}
   #failed: (error: Error) => void = () => {}
 
-  private constructor(port: number, wire: Wire, localAddress?: string) {
+  private constructor(port: number, wire: Wire, localAddress?: string, secureContext?: SecureContext) {
     this.#wire = wire
     this.#whenReady = new Promise((resolve, reject) => {
       this.#becameReady = resolve
       this.#failed = reject
     })
-    this.#socket = connect({
+    const options = {
       ...(localAddress === undefined ? {} : { localAddress }),
       port,
       host,
       noDelay: true,
       onread: {
         buffer: shared,
-        callback: (count, bytes) => {
+        callback: (count: number, bytes: Uint8Array) => {
           this.#read(bytes as Buffer, count)
           return true
         },
       },
-    })
+    }
+    this.#socket = secureContext ? connectTls({ ...options, secureContext }).setNoDelay() : connect(options)
     this.#socket.on('connect', () => wire.hello(this))
     this.#socket.on('error', (error) => this.#failed(error))
     this.#socket.on('close', () => {
@@ -66,8 +68,13 @@ export class RawConnection implements Connection {
   }
 
   /** @throws Error if the handshake fails or times out */
-  static async open(port: number, wire: Wire, localAddress?: string): Promise<RawConnection> {
-    const connection = new RawConnection(port, wire, localAddress)
+  static async open(
+    port: number,
+    wire: Wire,
+    localAddress?: string,
+    tls?: SecureContext,
+  ): Promise<RawConnection> {
+    const connection = new RawConnection(port, wire, localAddress, tls)
     const timeout = setTimeout(() => {
       connection.#failed(new Error(`no handshake at port ${port} in ${handshakeMs} ms`))
     }, handshakeMs)

@@ -78,6 +78,7 @@ const perClient: readonly Column[] = [
   column('kbPerClient', 'kB per client'),
   column('idleCpuPct', '% of a core'),
   column('loginMs', 'ms until all are in'),
+  column('cpuMsPerLogin', 'server CPU ms/login'),
 ]
 const silence: readonly Column[] = [
   column('lost', 'lost'),
@@ -222,7 +223,8 @@ const trafficRows: readonly Row[] = [
     id: `count-${pattern}`,
     title: `chain of 3 on disk, 1,000 clients at the leaf, ${pattern} in lockstep: counts per message`,
     workload: countedTraffic,
-    options: { pattern, clients: 1_000, isAtLeaf: true },
+    // The log's growth can be counted only while it drops nothing.
+    options: { pattern, clients: 1_000, isAtLeaf: true, hasDefaultLimits: true },
     systems: pick(openBrokers, 'jwp-mqtt-counted'),
     columns: [
       column('allocatedAtRoot', 'heap bytes allocated: root'),
@@ -270,6 +272,11 @@ const workloadRows: readonly Row[] = [
     ...fanOutRow('web-sockets', '', 'jwp jwp-web', { readers: 5_000, servers: 1, window: 64 }),
     title: 'one server, 5,000 readers, by TCP or by WebSocket',
     ratios: [['jwp-web', 'jwp']],
+  },
+  {
+    ...fanOutRow('tls', '', 'jwp jwp-tls', { readers: 60, servers: 1 }),
+    title: 'one server, 60 readers, without and with TLS',
+    ratios: [['jwp-tls', 'jwp']],
   },
   {
     id: 'ingest',
@@ -444,9 +451,12 @@ const workloadRows: readonly Row[] = [
     title: 'one server, 2,000 silent clients',
     workload: idleClients,
     options: { clients: 2_000 },
-    systems: pick(systems, 'jwp-balance jwp-library nats'),
+    systems: pick(systems, 'jwp-balance jwp-library jwp-tls nats'),
     columns: perClient,
-    ratios: [['jwp-balance', 'nats']],
+    ratios: [
+      ['jwp-balance', 'nats'],
+      ['jwp-tls', 'jwp-balance'],
+    ],
   },
   {
     id: 'mqtt-idle',

@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { CellResult } from './cell.js'
 import type { Row } from './rows.js'
+import { smallLog } from './workloads/steady-state.js'
 import type { CellOptions } from './workloads/workload.js'
 
 const cellFile = fileURLToPath(new URL('cell.js', import.meta.url))
@@ -15,6 +16,7 @@ export function runCell(row: Row, options: CellOptions): Promise<CellResult> {
   const child = spawn(process.execPath, [cellFile, row.id, JSON.stringify(options)], {
     stdio: ['ignore', 'pipe', 'inherit'],
     detached: true,
+    env: { ...(options.hasDefaultLimits !== true && smallLog), ...process.env },
   })
   running = child
   let output = ''

@@ -10,6 +10,9 @@ export interface Strike extends Pick<PlannedFault, 'forMs' | 'cutsClients'> {
   readonly deployment: JwpDeployment
   readonly operator: Operator
   readonly host: Host
+  readonly isStrict: boolean
+  /** The servers' `retention-bytes`. */
+  readonly logBytes: number
 }
 
 interface Fault {
@@ -42,6 +45,15 @@ const partition: Fault = {
       ),
     ({ deployment }) => deployment.site.network.heal(),
   ),
+}
+
+/** Overflows the majority's log, and the other side's too if that has clients and can commit. */
+async function overflow(strike: Strike): Promise<void> {
+  const { deployment, operator, host, forMs, cutsClients, isStrict, logBytes } = strike
+  const other = deployment.site.servers.find((each) => each !== host)!
+  await pause(forMs / 2)
+  for (const side of cutsClients || isStrict ? [other] : [other, host])
+    await operator.publishFirmware(side, logBytes)
 }
 
 const restartProxy = (name: string, start: (host: Host) => Promise<void>): Fault => ({
@@ -94,7 +106,7 @@ export const faults: Readonly<Record<FaultKind, Fault>> = {
   'brief-partition': partition,
   partition,
   'long-partition': partition,
-  'overflowing-partition': partition,
+  'overflowing-partition': { inject: (strike) => Promise.all([partition.inject(strike), overflow(strike)]) },
   'pause-disk': {
     inject: between(
       ({ host }) => host.pauseDisk(),

@@ -14,7 +14,8 @@ import { Rehearsal } from './run.js'
 import { faultKinds, type FaultKind } from './schedule.js'
 
 export const rehearsalUsage = `npm run bench -- rehearsal [--minutes 60] [--seed N] [--strict] [--upgrade] [--out FOLDER]
-    [--devices 2000] [--faults KIND,…] [--program FILE]   production with faults, audited by its clients (needs root)
+    [--devices 2000] [--rate 10] [--faults KIND,…] [--program FILE]
+                                                    production with faults, audited by its clients (needs root)
 npm run bench -- rehearsal --audit FOLDER           audit and draw a finished run again
 `
 
@@ -49,6 +50,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
       minutes: text,
       seed: text,
       devices: text,
+      rate: text,
       faults: text,
       program: text,
       out: text,
@@ -63,6 +65,8 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
   if (!(minutes >= 1 && minutes <= 1_440)) throw new Error('--minutes takes a number from 1 to 1440')
   if (!Number.isInteger(devices) || devices < 1 || devices > 4_000)
     throw new Error('--devices takes a whole number from 1 to 4000')
+  const rate = Number(values.rate ?? 10)
+  if (!(rate >= 1 && rate <= 500)) throw new Error('--rate takes a number from 1 to 500')
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error('--seed takes a whole number')
   const kinds = (values.faults?.split(',') ?? faultKinds) as FaultKind[]
   if (!kinds.every((kind) => faultKinds.includes(kind)))
@@ -72,7 +76,16 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
   if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty`)
   const program = values.program && resolve(values.program)
   return {
-    options: { minutes, seed, devices, kinds, program, isStrict: values.strict, upgrades: values.upgrade },
+    options: {
+      minutes,
+      seed,
+      devices,
+      rate,
+      kinds,
+      program,
+      isStrict: values.strict,
+      upgrades: values.upgrade,
+    },
     folder,
   }
 }

@@ -10,6 +10,8 @@ import { proxyPorts } from '#support/reference/proxies.js'
 import { aclRules, deviceNames, users } from './population.js'
 
 const jwpFile = inCheckout('packages/cli/bin/jwp.js')
+/** The operator API takes bodies of up to 16 KiB. */
+const firmwareChunkBytes = 16_000
 
 export class Operator {
   /** A server of the previous release relays no command, so commands then run on a server's host. */
@@ -69,6 +71,16 @@ export class Operator {
     if (this.hasOldServers) await this.deployment.jwp.operateWith(jwpFile, host, 'drain', '--exit')
     else await this.run('drain', host.name, '--exit')
     await this.deployment.server(host).ended
+  }
+
+  /** Publishes at least this many bytes at one server, on a topic that nobody reads. */
+  async publishFirmware(host: Host, bytes: number): Promise<void> {
+    const payload = 'x'.repeat(firmwareChunkBytes)
+    const body = host.configure('firmware.json', JSON.stringify({ topic: 'firmware/image', payload }))
+    const urls = Array<string>(Math.ceil(bytes / payload.length)).fill(`https://${host.name}:3781/messages`)
+    const options = ['--silent', '--show-error', '--fail', '--fail-early', '--cacert', caFile]
+    const token = ['--oauth2-bearer', this.deployment.site.credentials.operatorToken]
+    await host.run(['curl', ...options, ...token, '--json', `@${body}`, ...urls])
   }
 
   /** Does the next of the routine tasks, in turn. */

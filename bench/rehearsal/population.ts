@@ -1,10 +1,9 @@
 /** The rehearsal's users, their rates and their ACLs. Each client has a user of its own name. */
 
-/** For each device. */
-export const stateEveryMs = 30_000
-export const commandEveryMs = 200_000
+/** The fleet publishes `--rate` states per second, and gets one command for this many of them. */
+export const statesPerCommand = 4
 /** For each member of the chat, and each Socket.IO server. */
-export const chatEveryMs = 1_000
+export const chatEveryMs = 2_000
 
 export const webPort = 3000
 

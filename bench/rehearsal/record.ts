@@ -12,6 +12,8 @@ export interface RehearsalOptions {
   readonly minutes: number
   readonly seed: number
   readonly devices: number
+  /** The states that the whole fleet publishes per second. */
+  readonly rate: number
   readonly isStrict: boolean
   readonly upgrades: boolean
   readonly kinds: readonly FaultKind[]

@@ -17,8 +17,9 @@ import { Sampler, type Sample } from './samples.js'
 import { drawFaults, type PlannedFault } from './schedule.js'
 
 const retentionMs = 30_000
-/** The log holds more than a `long-partition` adds to it, and less than an `overflowing-partition` does. */
-const logBytesPerDevice = 5_000
+/** The log has room for the fleet's reconnections and its traffic during a `long-partition`. */
+const logBytesOf = ({ devices, rate }: RehearsalOptions): number =>
+  1_048_576 + 5_000 * devices + 200_000 * rate
 const faultEveryMs = 60_000
 /** The least time between one fault's end and the next one's start. */
 const restMs = 20_000
@@ -40,16 +41,16 @@ export class Rehearsal {
     private readonly options: RehearsalOptions,
     private readonly out: string,
   ) {
-    const { devices, seed, isStrict } = options
+    const { devices, rate, seed, isStrict } = options
     this.#deployment = new JwpDeployment({
       'retention-age': `${retentionMs}ms`,
-      'retention-bytes': 1_048_576 + devices * logBytesPerDevice,
+      'retention-bytes': logBytesOf(options),
       ...(isStrict && { strict: true }),
     })
     this.#operator = new Operator(this.#deployment)
     this.#clients = new Clients(
       this.#deployment.site,
-      { passwordsFile: this.#operator.passwordsFile, devices, seed },
+      { passwordsFile: this.#operator.passwordsFile, devices, rate, seed },
       out,
     )
   }
@@ -145,7 +146,16 @@ export class Rehearsal {
     this.#say(title)
     const fromMs = Date.now()
     try {
-      await fault.inject({ deployment, operator, host, forMs, cutsClients })
+      const { isStrict } = this.options
+      await fault.inject({
+        deployment,
+        operator,
+        host,
+        forMs,
+        cutsClients,
+        isStrict,
+        logBytes: logBytesOf(this.options),
+      })
     } finally {
       this.#faults.push({ kind, title, fromMs, toMs: Date.now(), clients })
       this.#save()

@@ -14,8 +14,8 @@ const durations = {
   partition: [5, 20],
   /** Longer than `retention-age`. The log is kept meanwhile, so nothing may be lost. */
   'long-partition': [40, 45],
-  /** Long enough to fill `retention-bytes`. */
-  'overflowing-partition': [150, 150],
+  /** Half way, the operator publishes more than `retention-bytes`. */
+  'overflowing-partition': [60, 150],
   'pause-disk': [3, 15],
   'pause-all-disks': [3, 10],
   'full-disk': [15, 30],

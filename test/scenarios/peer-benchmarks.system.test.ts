@@ -53,6 +53,13 @@ onLinux(
   },
 )
 
+onLinux('the TLS benchmark delivers every message', async (t) => {
+  t.timeout(600_000)
+  const { cell, stdout } = await measure('tls', 'jwp-tls')
+  t.is(cell('jwp-tls', 'lost'), '0', stdout)
+  t.regex(cell('jwp-tls', 'deliveries/s') ?? '', /^[1-9]/, stdout)
+})
+
 onLinux('the clock benchmark gets timestamps from a clock', async (t) => {
   t.timeout(600_000)
   const argv = '--rows w4 --systems jwp-clock --runs 1 --seconds 0.5 --quiet 0'

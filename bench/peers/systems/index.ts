@@ -1,6 +1,7 @@
 /** The registry of all systems and clocks that can be measured. */
 import type { ClockSystem, System } from '../system.js'
 import { jwpClocks, jwpSystems } from './jwp.js'
+import { jwpTls } from './jwp-tls.js'
 import { mqttSystems } from './mqtt.js'
 import { jetstream, jetstreamClock, nats } from './nats.js'
 import { redis, redisClock } from './redis.js'
@@ -10,6 +11,7 @@ import { socketIoSystems } from './socket-io.js'
 
 export const systems: readonly System[] = [
   ...jwpSystems,
+  jwpTls,
   ...references,
   nats,
   jetstream,

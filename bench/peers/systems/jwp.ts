@@ -4,7 +4,8 @@ import { freePort, freePorts } from '@jwp/transport'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { ask, dial, startOf } from '../../clock-link.js'
-import { isHealthy, jwpFile, until } from '../../processes.js'
+import { jwpFile, until } from '../../processes.js'
+import { ask as get } from '../../storm/watcher.js'
 import { host, parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
 import { whyNotOnPath, type ClockSystem, type Connection, type System, type Take } from '../system.js'
@@ -108,6 +109,8 @@ export async function startCluster(
   const processes = await PeerProcesses.of(name, servers)
   const { folder } = processes
   const env = jwpEnvironment(folder)
+  const isHealthy = async (port: number): Promise<boolean> =>
+    (await get(port, '/healthz', 'JWP_TLS_CERT' in env)) === 'ok\n'
   const clockPort = await freePort()
   const store = (await startStore?.(processes)) ?? ['--data', join(folder, 'clock')]
   const clockFlags = ['-lp', String(clockPort), '-lh', host, ...store]

@@ -19,7 +19,7 @@ export async function idleClients(options: CellOptions): Promise<Outcome> {
     await pause(settleMs)
     const used = watchUse(processes)
     const mbBefore = residentMbOf(pid)
-    const startMs = performance.now()
+    const [startMs, cpuAtStart] = [performance.now(), cpuSecondsOf(pid)]
     const connections: Connection[] = []
     for (let from = 0; from < clients; from += atOnce) {
       const some = Array.from({ length: Math.min(atOnce, clients - from) }, (_, k) =>
@@ -28,6 +28,7 @@ export async function idleClients(options: CellOptions): Promise<Outcome> {
       connections.push(...(await Promise.all(some)))
     }
     const loginMs = performance.now() - startMs
+    const cpuMsPerLogin = ((cpuSecondsOf(pid) - cpuAtStart) * 1_000) / clients
     await pause(calmMs)
     const cpuBefore = cpuSecondsOf(pid)
     await pause(seconds * 1_000)
@@ -35,6 +36,7 @@ export async function idleClients(options: CellOptions): Promise<Outcome> {
       ...figuresOf(used()),
       kbPerClient: ((residentMbOf(pid) - mbBefore) * 1_024) / clients,
       loginMs,
+      cpuMsPerLogin,
       idleCpuPct: ((cpuSecondsOf(pid) - cpuBefore) / seconds) * 100,
     }
     for (const connection of connections) connection.close()

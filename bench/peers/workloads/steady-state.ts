@@ -7,6 +7,9 @@ import type { CellOptions } from './workload.js'
 /** V8 takes about this long to optimise a server. */
 export const defaultWarmUpSeconds = 30
 
+/** With these limits, JWP's log is full and messages expire before the warm-up ends, whatever the rate. */
+export const smallLog = { JWP_RETENTION_BYTES: '16MiB', JWP_RETENTION_AGE: '20s' }
+
 export const warmUpMsOf = ({ warmUpSeconds = defaultWarmUpSeconds }: CellOptions): number =>
   warmUpSeconds * 1_000
 

@@ -10,6 +10,8 @@ export interface CellOptions {
   readonly seconds?: number
   /** How long the load runs before measuring starts. */
   readonly warmUpSeconds?: number
+  /** JWP's log has its default limits, which a warm-up of 30 s does not reach. */
+  readonly hasDefaultLimits?: boolean
   readonly window?: number
   /** Messages per second. */
   readonly rate?: number

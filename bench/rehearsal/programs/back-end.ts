@@ -3,7 +3,7 @@
  * a consumer group and with a plain subscription, which also watches the wills. Three more clients take part in the chat.
  */
 import { Random } from '@jwp/protocol'
-import { chatEveryMs, commandEveryMs, deviceName, users } from '../population.js'
+import { chatEveryMs, deviceName, statesPerCommand, users } from '../population.js'
 import { joinChat } from './chat.js'
 import { every, follow, record, recordReceipt, settings } from './harness.js'
 import { openConnection } from './library-connection.js'
@@ -51,7 +51,7 @@ const command = (): void => {
 }
 await follow(() => {
   const stops = [
-    every(commandEveryMs / settings.devices, command),
+    every((1_000 * statesPerCommand) / settings.rate, command),
     ...chatters.map((send) => every(chatEveryMs, send, random.between(0, chatEveryMs))),
   ]
   return () => stops.forEach((stop) => stop())

@@ -4,11 +4,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '@jwp/protocol'
-import { stateEveryMs, usesQosTwo } from '../population.js'
+import { usesQosTwo } from '../population.js'
 import { every, follow, record, settings } from './harness.js'
 import { MqttSession } from './mqtt-session.js'
 
 const connectingAtOnce = 20
+const stateEveryMs = (1_000 * settings.devices) / settings.rate
 const disconnect = Buffer.of(0xe0, 0)
 
 class Device {

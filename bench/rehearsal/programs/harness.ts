@@ -14,6 +14,8 @@ export interface ProgramSettings {
   readonly names: readonly string[]
   /** The number of devices in the whole fleet. */
   readonly devices: number
+  /** The states that the whole fleet publishes per second. */
+  readonly rate: number
   readonly seed: number
 }
 
