@@ -72,6 +72,8 @@ export class OrderPrecondition implements Observer {
   serverReports(server: ServerProcess, event: ServerEvent): void {
     // A server that is shutting down cannot take over, so the election treats it as dead.
     if (event.event === 'leaving' && this.#electors.length > 0) this.#lostElector(server)
+    // Nor can it become root again, so its stepping down is as final as its end.
+    if (event.event === 'stepping-down' && server.core.status().leaving) this.#lostRoot(server)
     if (event.event === 'became-root' && server.core.inspect().lineage.length === 1 && this.#mayFound(server))
       this.#founded++
     // An election is over when no server looks for a parent any more; checked when one finds a parent.
@@ -111,8 +113,7 @@ export class OrderPrecondition implements Observer {
       return otherRole === 'root' || (otherRole === 'orphan' && lastIndex > 0)
     }
     if (alive.some(isAway)) this.#crashedInElection()
-    this.#electors = heirsOf(server, alive)
-    if (this.#electors.length === 0) this.#inSyncDied()
+    this.#lostRoot(server)
   }
 
   /** Whether a root and all its in-sync children have died, outside strict mode. */
@@ -213,6 +214,11 @@ export class OrderPrecondition implements Observer {
     })
     const isPause = near.length === 1 && (near[0]!.kind === 'pause' || near[0]!.kind === 'calendar')
     return isPause && !this.#endsMs.some((atMs) => isNear(atMs, partition))
+  }
+
+  #lostRoot(root: ServerProcess): void {
+    this.#electors = heirsOf(root, this.#world().alive())
+    if (this.#electors.length === 0) this.#inSyncDied()
   }
 
   #lostElector(server: ServerProcess): void {
