@@ -15,6 +15,8 @@ export interface Login {
   readonly at?: Host
   /** The topic of the will, whose text is `offline`. */
   readonly will?: string
+  /** In seconds. Default: 60. */
+  readonly keepalive?: number
 }
 
 /** One process, with any number of clients. */
@@ -29,12 +31,13 @@ export class MqttJs {
   }
 
   /** Starts a client without waiting for its CONNACK. */
-  open(username: User, { session, at, will }: Login = {}): MqttJsClient {
+  open(username: User, { session, at, will, keepalive }: Login = {}): MqttJsClient {
     const url = at === undefined ? `mqtts://${publicName}:${proxyPorts.mqtt}` : `mqtts://${at.name}:3781`
     const options: IClientOptions = {
       username,
       password: this.#site.credentials.passwords[username],
       ...(session !== undefined && { clientId: session, clean: false }),
+      ...(keepalive !== undefined && { keepalive }),
       ...(will !== undefined && { will: { topic: will, payload: 'offline', qos: 1 } }),
     }
     return new MqttJsClient(this.program, `${session ?? username}#${++this.#clientCount}`, url, options)
