@@ -41,11 +41,19 @@ function run(mqttClients: Client[], faults: Fault[], more: Partial<WorldPlan> = 
     limits: { backlogMs: 3_600_000, ...more.limits },
   }
   let world: World | undefined
-  const { violations } = runPlan(plan, nodePlatform, (watched) => ((world = watched), {}))
+  const lastEventsMs = new Map<string, number>()
+  const { violations } = runPlan(plan, nodePlatform, (watched) => {
+    world = watched
+    return {
+      serverReports: ({ host }, { event }) =>
+        void lastEventsMs.set(`${host} ${event}`, Math.ceil(watched.elapsedMs)),
+    }
+  })
+  const whenMs = (event: string) => lastEventsMs.get(`s2 ${event}`)!
   const named = (name: string) => world!.mqttClients.find(({ plan }) => plan.name === name)!
   const got = (name: string) => named(name).inbound.delivered.map(({ text }) => text)
   const sent = (name: string) => named(name).outbound.all.map(({ text }) => text)
-  return { violations, world: world!, named, got, sent }
+  return { violations, world: world!, named, got, sent, whenMs }
 }
 
 const distinct = (texts: string[]) => [...new Set(texts)].sort()
@@ -163,6 +171,26 @@ for (const [count, side] of [
     }
     t.is(whyNotConverged(world), undefined)
   })
+
+test('a server that seeks a parent for long, with history still to copy, ends no session that has missed nothing', (t) => {
+  const clients = [
+    reader('bystander', 'quiet/#', { servers: ['s2'] }),
+    writer('near', healthy, 'data/near', 50),
+    writer('far', ['s2'], 'far/away', 100),
+  ]
+  const more = { limits: { retentionBytes: 8_000 }, harmMs: 19_000 }
+  // The others freeze right after they have sent their snapshot.
+  const atMs = run(clients, [cut(6_000)], more).whenMs('history-lost') + 10
+  const pauses = healthy.map((name): Fault => ({
+    kind: 'pause',
+    atMs,
+    forMs: 9_000,
+    target: { part: 'named', name },
+  }))
+  const { named, whenMs } = run(clients, [cut(6_000), ...pauses], more)
+  t.true(whenMs('history-copied') > atMs + 9_000)
+  t.deepEqual(named('bystander').lostSessions, [])
+})
 
 test('messages in flight when the root is cut off do not count as lost with its overflowed log', (t) => {
   const against = ['s1', 's2']

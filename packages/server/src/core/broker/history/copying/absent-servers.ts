@@ -16,13 +16,15 @@ export class AbsentServers {
   #waitUntilMs = 0
   #nextCheckMs = 0
 
-  constructor(private readonly needs: Pick<CommonParts, 'deadpool' | 'options' | 'time'>) {}
+  constructor(private readonly needs: Pick<CommonParts, 'deadpool' | 'options' | 'role' | 'time'>) {}
 
   /** @param awaitsRestarts also wait for servers that may restart from their disks */
   mayReturn(awaitsRestarts: boolean): boolean {
-    const { options, time } = this.needs
+    const { options, role, time } = this.needs
     const hasPeers = options.remote !== undefined || options.contacts.length > 0
     this.#graceUntilMs ??= hasPeers ? time.nowMs + graceMs : 0
+    // Until its search for a parent has ended, a server does not know which servers are absent.
+    if (role.isOrphan && this.#graceUntilMs > 0) this.#graceUntilMs = time.nowMs + graceMs
     if (awaitsRestarts) this.look()
     return time.nowMs < Math.max(this.#graceUntilMs, awaitsRestarts ? this.#waitUntilMs : 0)
   }
