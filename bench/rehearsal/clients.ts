@@ -109,6 +109,8 @@ export class Clients {
       login,
       devices.map((name) => `dev/${name}/state`),
       session,
+      // Its log does not tell a retained message from a repeated one.
+      { rh: 2 },
     )
     this.record(user, { saw: 'connected' })
     this.record(user, {

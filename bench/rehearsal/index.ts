@@ -14,7 +14,7 @@ import { Rehearsal } from './run.js'
 import { faultKinds, type FaultKind } from './schedule.js'
 
 export const rehearsalUsage = `npm run bench -- rehearsal [--minutes 60] [--seed N] [--strict] [--upgrade] [--out FOLDER]
-    [--devices 2000] [--rate 10] [--faults KIND,…] [--program FILE]
+    [--devices 2000] [--rate 10] [--faults KIND,…] [--program FILE] [--screenshots FOLDER]
                                                     production with faults, audited by its clients (needs root)
 npm run bench -- rehearsal --audit FOLDER           audit and draw a finished run again
 `
@@ -53,6 +53,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
       rate: text,
       faults: text,
       program: text,
+      screenshots: text,
       out: text,
       audit: text,
       strict: toggle,
@@ -74,7 +75,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
   const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'jwp-rehearsal-')))
   mkdirSync(folder, { recursive: true })
   if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty`)
-  const program = values.program && resolve(values.program)
+  const [program, screenshots] = [values.program, values.screenshots].map((path) => path && resolve(path))
   return {
     options: {
       minutes,
@@ -83,6 +84,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
       rate,
       kinds,
       program,
+      screenshots,
       isStrict: values.strict,
       upgrades: values.upgrade,
     },

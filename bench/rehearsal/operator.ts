@@ -55,7 +55,8 @@ export class Operator {
     const names: string[] = []
     for (let page: string[] | undefined = []; page !== undefined;) {
       const text = await this.run('clients', '--json', '--limit', '1000', ...page)
-      const { clients, next } = JSON.parse(text) as {
+      // A warning on stderr may precede or follow the result.
+      const { clients, next } = JSON.parse(/^\{.*/m.exec(text)![0]) as {
         clients: { username: string; server: string }[]
         next?: string
       }
@@ -78,7 +79,7 @@ export class Operator {
     const payload = 'x'.repeat(firmwareChunkBytes)
     const body = host.configure('firmware.json', JSON.stringify({ topic: 'firmware/image', payload }))
     const urls = Array<string>(Math.ceil(bytes / payload.length)).fill(`https://${host.name}:3781/messages`)
-    const options = ['--silent', '--show-error', '--fail', '--fail-early', '--cacert', caFile]
+    const options = ['--silent', '--show-error', '--fail', '--fail-early', '--retry', '5', '--cacert', caFile]
     const token = ['--oauth2-bearer', this.deployment.site.credentials.operatorToken]
     await host.run(['curl', ...options, ...token, '--json', `@${body}`, ...urls])
   }

@@ -19,6 +19,8 @@ export interface RehearsalOptions {
   readonly kinds: readonly FaultKind[]
   /** The `jwp` script that the servers run, if it is not this checkout's. */
   readonly program: string | undefined
+  /** The folder for pictures of the live page. */
+  readonly screenshots: string | undefined
 }
 
 export interface RunRecord extends RehearsalOptions, Conditions {

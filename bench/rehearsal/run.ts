@@ -14,6 +14,7 @@ import { faults } from './faults.js'
 import { Operator } from './operator.js'
 import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './record.js'
 import { Sampler, type Sample } from './samples.js'
+import { takeScreenshots } from './screenshots.js'
 import { drawFaults, type PlannedFault } from './schedule.js'
 
 const retentionMs = 30_000
@@ -91,9 +92,15 @@ export class Rehearsal {
     return this.#deployment.site.servers[this.options.seed % 3]!
   }
 
+  /** Waits no longer than until the end of the run. */
+  #pause(ms: number): Promise<void> {
+    return pause(Math.max(0, Math.min(ms, this.#endMs - Date.now())))
+  }
+
   async #disturb(): Promise<void> {
     await pause(restMs)
     if (this.options.upgrades) await this.#upgrade()
+    if (this.options.screenshots !== undefined) await this.#takeScreenshots(this.options.screenshots)
     for (const planned of drawFaults(this.options.seed, this.options.kinds)) {
       if (Date.now() + restMs >= this.#endMs) return
       const nextMs = Date.now() + faultEveryMs
@@ -102,8 +109,16 @@ export class Rehearsal {
       else return
       await pause(restMs / 2)
       await this.#operate(() => this.#operator.doChore())
-      await pause(Math.min(Math.max(restMs / 2, nextMs - Date.now()), this.#endMs - Date.now()))
+      await this.#pause(Math.max(restMs / 2, nextMs - Date.now()))
     }
+  }
+
+  async #takeScreenshots(folder: string): Promise<void> {
+    await pause(faultEveryMs)
+    await takeScreenshots(folder, this.#deployment.site.client, this.#operator, () =>
+      this.#inject({ kind: 'kill', forMs: 15_000, target: 'root', cutsClients: false }),
+    )
+    await pause(restMs)
   }
 
   /** The steps of the upgrade guide. */
@@ -172,7 +187,7 @@ export class Rehearsal {
   async #sample(): Promise<void> {
     const sampler = new Sampler(this.#deployment)
     for (let before = processorTime(); Date.now() < this.#endMs;) {
-      await pause(Math.min(sampleEveryMs, this.#endMs - Date.now()))
+      await this.#pause(sampleEveryMs)
       const [minute, now] = [(Date.now() - this.#startMs) / 60_000, processorTime()]
       this.#busyCores.push((cpus().length * (now.busy - before.busy)) / (now.all - before.all))
       before = now

@@ -1,6 +1,4 @@
 /** The live page that every server has at `/`, in a real browser, with real servers that are killed. */
-import { writeFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { eventually, freePortRange } from '@jwp/transport'
@@ -8,8 +6,6 @@ import { startChromium } from '../support/chromium.js'
 import { axeFaults, watchFaults } from '../support/page-faults.js'
 import { views, wide } from '../support/page-views.js'
 import { RealCluster } from '../support/real-cluster.js'
-
-const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 
 interface Opened {
   readonly page: Page
@@ -39,12 +35,6 @@ async function isLost(page: Page, name: string): Promise<void> {
   await page.getByRole('status').getByText(`${name} was lost`, { exact: true }).waitFor()
 }
 
-/** Saves a screenshot for the README if UPDATE_DOCS is set. */
-async function saveScreenshot(page: Page, file: string): Promise<void> {
-  if (process.env['UPDATE_DOCS'] !== undefined)
-    writeFileSync(docs + file, await page.screenshot({ animations: 'disabled' }))
-}
-
 test.serial(
   'the live page draws the tree, and redraws it with recovery times when a server dies',
   async (t) => {
@@ -60,7 +50,6 @@ test.serial(
     await server(page, 'Server a, the root, 0 clients').waitFor()
     await server(page, 'Server e, below d, 0 clients').waitFor()
     await untilHealthy(page)
-    await saveScreenshot(page, 'tree.png')
 
     await cluster.kill('d')
     await server(page, 'Server d, gone').waitFor()
@@ -72,7 +61,6 @@ test.serial(
           hasText: new RegExp(`${letter} lost d, and is attached to \\w after [\\d,]+ ms`),
         })
         .waitFor()
-    await saveScreenshot(page, 'tree-healed.png')
 
     // A page that is opened after the loss, at another server, shows it too.
     const { page: later } = await open(browser, `http://localhost:${cluster.server('c').port}/`)

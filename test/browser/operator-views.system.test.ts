@@ -1,7 +1,5 @@
 /** The Clients, Topics and Groups views of the live page, in Chromium with real servers. */
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import type { Locator, Page } from 'playwright-core'
@@ -13,7 +11,6 @@ import { RawMqtt } from '../support/raw-mqtt.js'
 import { mqttAt } from '../support/request-clients.js'
 import { button, go, link, openAsOperator, region, startCluster, startFleet } from './operator-page.js'
 
-const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 const phone = { ...views.phone, viewport: { width: 375, height: 740 } }
 
 const hasHash = (page: Page, hash: string) => page.waitForURL((url) => url.hash === hash)
@@ -283,8 +280,6 @@ test.serial('every view fits the screen and passes axe: light, dark and on a pho
     const check = async (screen: string): Promise<void> => {
       if (folder !== undefined)
         await page.screenshot({ path: join(folder, `${look}-${screen}.png`), fullPage: true })
-      if (process.env['UPDATE_DOCS'] !== undefined && look === 'light' && /^(client|topic)$/.test(screen))
-        writeFileSync(`${docs}${screen}s.png`, await page.screenshot({ fullPage: true }))
       t.is(await widthOf(page), options.viewport.width, `${look} ${screen}`)
       t.deepEqual(await axeFaults(page), [], `${look} ${screen}`)
     }

@@ -89,6 +89,26 @@ test('rehearsal audit: an overflow allows a loss only if the reader is told', (t
   ])
 })
 
+test('rehearsal audit: an overflow does not allow ending a session for which nothing was sent', (t) => {
+  const seen = [...reader('bob'), ...sends(10, 1), gets(11, 'bob', 1), at(110, 'bob', { saw: 'new-session' })]
+  t.deepEqual(judge(seen, [fault('overflowing-partition', 90, 105, 'bob')]), ['ended session'])
+})
+
+test('rehearsal audit: a message that its publisher has abandoned is neither stranded nor due', (t) => {
+  const lamp = [
+    connects(0, 'lamp'),
+    ...sends(1, 1, 'lamp', 'state/lamp'),
+    sends(2, 2, 'lamp', 'state/lamp')[0]!,
+  ]
+  const abandoned = [...lamp, at(3, 'lamp', { saw: 'abandoned', stream: 'state/lamp', n: 2 })]
+  const read = (state: string) =>
+    at(9, 'alpha', { saw: 'retained', values: { 'dev/lamp/state': state, 'dev/lamp/status': 'online 1' } })
+  t.deepEqual(
+    ['state/lamp 1', 'state/lamp 2', ''].map((state) => judge([...abandoned, read(state)])),
+    [[], [], ['wrong retained value']],
+  )
+})
+
 test('rehearsal audit: a will is false if its connection goes on working, or has ended with DISCONNECT', (t) => {
   const online = [connects(0, 'lamp'), status(1, 'online 1')]
   const sleeps = (isClean: boolean) => [

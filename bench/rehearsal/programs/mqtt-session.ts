@@ -68,13 +68,10 @@ export class MqttSession {
     const n = (this.#numbers.get(stream) ?? 0) + 1
     this.#numbers.set(stream, n)
     record(this.name, { saw: 'sent', stream, n, ...(qos === 1 && { mayRepeat: true }) })
-    this.client.publish(topic, `${stream} ${n}`, { qos, retain }, (error) =>
-      record(
-        this.name,
-        error
-          ? { saw: 'failure', info: `could not publish ${stream} #${n}: ${error.message}` }
-          : { saw: 'acknowledged', stream, n },
-      ),
-    )
+    this.client.publish(topic, `${stream} ${n}`, { qos, retain }, (error) => {
+      if (!error) record(this.name, { saw: 'acknowledged', stream, n })
+      else if (error.message.startsWith('Session lost')) record(this.name, { saw: 'abandoned', stream, n })
+      else record(this.name, { saw: 'failure', info: `could not publish ${stream} #${n}: ${error.message}` })
+    })
   }
 }

@@ -10,6 +10,8 @@ for (const server of settings.names) {
     tls: {},
     username,
     secret: passwordOf(username),
+    // Otherwise the library would reconnect to get its acknowledgement, and the last message could overtake others.
+    maxBuffered: 1_000_000,
   })
   const values: Record<string, string> = {}
   const subscription = connection.subscribe('dev/#')

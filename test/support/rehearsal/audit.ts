@@ -111,7 +111,10 @@ function reachOf(fault: InjectedFault, { clients }: Timelines): (finding: Findin
   for (const { name, connections } of clients.values())
     if (connections.some((each) => each.fromMs >= fromMs && each.fromMs <= toMs)) touched.add(name)
   return (finding) =>
-    finding.fromMs <= toMs && finding.toMs >= fromMs && finding.clients.some((name) => touched.has(name))
+    finding.fromMs <= toMs &&
+    finding.toMs >= fromMs &&
+    finding.clients.some((name) => touched.has(name)) &&
+    (finding.wasDueIn?.(fromMs, toMs) ?? true)
 }
 
 /** A wait counts for the first fault that had not ended when it began, unless the client slept meanwhile. */

@@ -14,11 +14,12 @@ export function* messageFindings(timelines: Timelines, retentionMs: number): Gen
     const receipts = members.flatMap((each) => each.receipts).sort((a, b) => a.atMs - b.atMs)
     yield* repeatsAndReorderings(receipts, firsts)
     const due = timelines.streamsOf(members[0]!.reading!)
+    const publishers = [...new Set(due.flatMap(([first]) => first?.publisher.name ?? []))]
     for (const messages of due)
       for (const message of messages)
         if (message.acknowledgedMs !== undefined && !firsts.has(message))
-          yield lost(message, members, retentionMs)
-    for (const reader of members) yield* notices(reader, due, retentionMs)
+          yield lost(message, members, publishers, retentionMs)
+    for (const reader of members) yield* notices(reader, due, publishers, retentionMs)
   }
   const ordered = readers.filter(({ reading }) => reading!.audience !== undefined)
   for (const audience of groupedBy(ordered, ({ reading }) => reading!.audience!)) yield* inversions(audience)
@@ -73,7 +74,12 @@ function repeated(first: Receipt, { message, reader, atMs }: Receipt): Finding {
   }
 }
 
-function lost(message: Message, members: readonly Timeline[], retentionMs: number): Finding {
+function lost(
+  message: Message,
+  members: readonly Timeline[],
+  publishers: readonly string[],
+  retentionMs: number,
+): Finding {
   const { name, reading } = members[0]!
   const [notice] = members
     .flatMap((reader) => reader.notices.map((each) => ({ reader, ...each })))
@@ -85,7 +91,11 @@ function lost(message: Message, members: readonly Timeline[], retentionMs: numbe
   return {
     kind: 'lost',
     text: `${reading!.group ?? name} never got ${nameOf(message)}`,
-    clients: [message.publisher.name, ...members.flatMap(({ names }) => names)],
+    // A session that has ended for one publisher's messages loses the others' too.
+    clients: [
+      ...(notice?.saw === 'new-session' ? publishers : [message.publisher.name]),
+      ...members.flatMap(({ names }) => names),
+    ],
     fromMs: message.sentMs,
     // A new session has no backlog, so a device also loses what was sent while it slept, before or after the cause.
     toMs: Math.max(message.acknowledgedMs!, notice?.atMs ?? 0),
@@ -101,16 +111,24 @@ function lastReceiptMs({ receipts, connections }: Timeline, beforeMs: number): n
   return receipts.findLast(({ atMs }) => atMs < beforeMs)?.message.sentMs ?? connections[0]?.fromMs ?? 0
 }
 
-function* notices(reader: Timeline, due: readonly Message[][], retentionMs: number): Generator<Finding> {
+function* notices(
+  reader: Timeline,
+  due: readonly Message[][],
+  publishers: readonly string[],
+  retentionMs: number,
+): Generator<Finding> {
   for (const { saw, atMs } of reader.notices) {
     const fromMs = lastReceiptMs(reader, atMs)
-    const publishers = new Set(due.flatMap(([first]) => first?.publisher.name ?? []))
     yield {
       kind: saw === 'gap' ? 'gap' : 'ended session',
       text: `${reader.name} was told of ${saw === 'gap' ? 'a gap' : 'a new session'}`,
       clients: [...reader.names, ...publishers],
       ...{ fromMs, toMs: atMs },
       circumstances: saw === 'gap' && atMs - fromMs > retentionMs ? ['told', 'long absence'] : ['told'],
+      wasDueIn: (from, to) =>
+        due.some((messages) =>
+          messages.some(({ sentMs, acknowledgedMs = Infinity }) => sentMs <= to && acknowledgedMs >= from),
+        ),
     }
   }
 }

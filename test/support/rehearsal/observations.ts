@@ -22,6 +22,8 @@ export type Sight =
   /** `mayRepeat`: it is published at QoS 1. */
   | { readonly saw: 'sent'; readonly stream: string; readonly n: number; readonly mayRepeat?: boolean }
   | { readonly saw: 'acknowledged' | 'received'; readonly stream: string; readonly n: number }
+  /** The publisher's session has ended, so it was told that this message may be lost, and does not resend it. */
+  | { readonly saw: 'abandoned'; readonly stream: string; readonly n: number }
   | { readonly saw: 'connected' | 'disconnected' | 'woke' }
   /** The device has ended its connection, with DISCONNECT or without. */
   | { readonly saw: 'slept'; readonly isClean: boolean }
@@ -70,6 +72,8 @@ export interface Finding {
   readonly fromMs: number
   readonly toMs: number
   readonly circumstances?: readonly Circumstance[]
+  /** For a notice of loss: whether any message for its reader was sent in this time. */
+  readonly wasDueIn?: (fromMs: number, toMs: number) => boolean
 }
 
 export type Circumstance =

@@ -22,7 +22,7 @@ export function* stateFindings(timelines: Timelines): Generator<Finding> {
     if (atMs < Infinity) yield momentary('stranded', { client: name, atMs }, 'has not reconnected')
   }
   for (const messages of timelines.streams.values()) {
-    const open = messages.find(({ acknowledgedMs }) => acknowledgedMs === undefined)
+    const open = messages.find((each) => each.acknowledgedMs === undefined && each.isAbandoned !== true)
     if (open !== undefined)
       yield momentary(
         'stranded',
@@ -67,8 +67,11 @@ function* wrongValues(
   for (const [stream, messages] of streams) {
     const [kind, device] = stream.split('/') as [string, string]
     if (kind !== 'state') continue
+    // An abandoned message may or may not have been published.
+    const last = messages.findLastIndex(({ isAbandoned }) => isAbandoned !== true)
+    const states = messages.slice(Math.max(0, last)).map(({ n }) => `${stream} ${n}`)
     const expected = {
-      state: `${stream} ${messages.length}`,
+      state: states.find((text) => text === read.values[`dev/${device}/state`]) ?? states[0]!,
       status: `online ${clients.get(device)!.connections.length}`,
     }
     for (const [leaf, text] of Object.entries(expected)) {

@@ -8,6 +8,7 @@ export interface Message {
   readonly sentMs: number
   readonly mayRepeat: boolean
   acknowledgedMs?: number
+  isAbandoned?: boolean
 }
 
 export interface Receipt {
@@ -97,6 +98,9 @@ export class Timelines {
         else message.acknowledgedMs ??= atMs
         return
       }
+      case 'abandoned':
+        this.streams.get(observation.stream)![observation.n - 1]!.isAbandoned = true
+        return
       case 'connected':
         if (open !== undefined) open.toMs = atMs
         client.connections.push({ fromMs: atMs, toMs: Infinity, workedMs: atMs })

@@ -14,12 +14,16 @@ import { trustingTheCa } from './node-program.js'
 export const startNodeRed = (site: Site, user: User, filters: readonly string[]): Promise<Program> =>
   startNodeRedAs(site, { user, password: site.credentials.passwords[user] }, filters)
 
-/** @param more further settings of the broker node */
+/**
+ * @param more further settings of the broker node
+ * @param moreIn further settings of each "mqtt in" node
+ */
 export async function startNodeRedAs(
   site: Site,
   login: { readonly user: string; readonly password: string },
   filters: readonly string[],
   more: object = {},
+  moreIn: object = {},
 ): Promise<Program> {
   await installStockPrograms()
   const broker = { broker: publicName, port: proxyPorts.mqtt, usetls: true, verifyservercert: true }
@@ -27,7 +31,16 @@ export async function startNodeRedAs(
     { id: 'flow', type: 'tab' },
     { id: 'broker', type: 'mqtt-broker', ...broker, protocolVersion: '5', ...more },
     ...filters.flatMap((topic, k) => [
-      { id: `in${k}`, z: 'flow', type: 'mqtt in', broker: 'broker', topic, qos: '2', wires: [[`log${k}`]] },
+      {
+        id: `in${k}`,
+        z: 'flow',
+        type: 'mqtt in',
+        broker: 'broker',
+        topic,
+        qos: '2',
+        ...moreIn,
+        wires: [[`log${k}`]],
+      },
       { id: `log${k}`, z: 'flow', type: 'debug', name: topic, active: true, console: true, wires: [] },
     ]),
   ]
