@@ -87,6 +87,10 @@ export class Rehearsal {
     return this.#startMs + 60_000 * this.options.minutes
   }
 
+  get #isSecondHalf(): boolean {
+    return 2 * Date.now() > this.#startMs + this.#endMs
+  }
+
   /** From half time on, this server's process keeps running, so that a leak would show. */
   get #survivor(): Host {
     return this.#deployment.site.servers[this.options.seed % 3]!
@@ -103,6 +107,9 @@ export class Rehearsal {
     if (this.options.screenshots !== undefined) await this.#takeScreenshots(this.options.screenshots)
     for (const planned of drawFaults(this.options.seed, this.options.kinds)) {
       if (Date.now() + restMs >= this.#endMs) return
+      // An overflow raises the peak size of the heap and the data folder, which the second half would take for a leak.
+      if (planned.kind === 'overflowing-partition' && this.#isSecondHalf && this.options.kinds.length > 1)
+        continue
       const nextMs = Date.now() + faultEveryMs
       if (Date.now() + planned.forMs + restMs < this.#endMs) await this.#inject(planned)
       else if (this.options.kinds.length > 1) continue
@@ -148,7 +155,7 @@ export class Rehearsal {
     const fault = faults[kind]
     const root = await deployment.jwp.untilOneTree()
     let host = target === 'root' ? root : servers[target]!
-    const isSpared = fault.restarts === true && name === kind && 2 * Date.now() > this.#startMs + this.#endMs
+    const isSpared = fault.restarts === true && name === kind && this.#isSecondHalf
     if (isSpared && host === this.#survivor) host = servers[(servers.indexOf(host) + 1) % servers.length]!
     const struck = fault.strikes === undefined ? [host] : fault.strikes === 'all servers' ? servers : []
     const clients = (await this.#operate(() => operator.clientsAt(struck))) ?? []

@@ -10,7 +10,7 @@ import type { Operator } from './operator.js'
 
 /** Each picture's view, and a text which shows that it has loaded. */
 const views = {
-  clients: ['#clients?sort=lag&id=node-red', 'Subscriptions'],
+  clients: ['#clients?sort=lag&id=d0002', 'Would it get this topic?'],
   topics: ['#topics?topic=dev/d0002/state', 'Retained value'],
   tree: ['#servers', 'Latency to parent'],
 } as const
@@ -32,7 +32,8 @@ export async function takeScreenshots(
       await pause(settleMs)
       await page.screenshot({ path: join(folder, `${name}.png`), animations: 'disabled' })
     }
-    await page.goto((await operator.run('dashboard', '--operator', '--url', `https://${publicName}`)).trim())
+    const printed = await operator.run('dashboard', '--operator', '--url', `https://${publicName}`)
+    await page.goto(/^https:.*/m.exec(printed)![0])
     await page.getByRole('status').getByText('Healthy').waitFor()
     for (const [name, [hash, text]] of Object.entries(views)) {
       await page.evaluate(`location.hash = '${hash}'`)

@@ -94,6 +94,20 @@ test('rehearsal audit: an overflow does not allow ending a session for which not
   t.deepEqual(judge(seen, [fault('overflowing-partition', 90, 105, 'bob')]), ['ended session'])
 })
 
+test('rehearsal audit: an uninformed reader may lose other messages after an overflow only as it reconnects', (t) => {
+  const seen = [
+    ...reader('bob', { isUninformed: true }),
+    ...sends(100, 1, 'eve'),
+    gets(101, 'bob', 1, 'eve'),
+    ...sends(130, 1),
+  ]
+  const overflow = [fault('overflowing-partition', 90, 105, 'eve')]
+  t.deepEqual(judge([...seen, ...reconnects(140, 'bob')], overflow), [
+    '1 lost: the log overflowed in a partition',
+  ])
+  t.deepEqual(judge([...seen, ...reconnects(300, 'bob')], overflow), ['lost'])
+})
+
 test('rehearsal audit: a message that its publisher has abandoned is neither stranded nor due', (t) => {
   const lamp = [
     connects(0, 'lamp'),

@@ -4,6 +4,8 @@ import type { Message, Receipt, Timeline, Timelines } from './timelines.js'
 
 /** MQTT.js notices a silent server after one and a half of its keep-alive intervals. */
 const noticeWithinMs = 100_000
+/** Node-RED reconnects after 15 s. */
+const reconnectWithinMs = 30_000
 
 const nameOf = ({ stream, n }: Message): string => `${stream} #${n}`
 
@@ -82,7 +84,7 @@ function lost(
 ): Finding {
   const { name, reading } = members[0]!
   const [notice] = members
-    .flatMap((reader) => reader.notices.map((each) => ({ reader, ...each })))
+    .flatMap((reader) => noticesOf(reader, message).map((each) => ({ reader, ...each })))
     .filter(({ atMs }) => atMs >= message.sentMs)
     .sort((a, b) => a.atMs - b.atMs)
   const circumstances: Circumstance[] = notice !== undefined || reading!.isUninformed === true ? ['told'] : []
@@ -104,6 +106,16 @@ function lost(
     }),
     circumstances,
   }
+}
+
+/** If a reader cannot tell that its session has ended, a reconnection soon after the message counts as that. */
+function noticesOf(
+  { notices, reading, connections }: Timeline,
+  { acknowledgedMs }: Message,
+): Timeline['notices'] {
+  const possible = reading!.isUninformed === true ? connections.slice(1) : []
+  const soon = possible.filter(({ fromMs }) => fromMs <= acknowledgedMs! + reconnectWithinMs)
+  return [...notices, ...soon.map(({ fromMs }) => ({ saw: 'new-session' as const, atMs: fromMs }))]
 }
 
 /** When the newest message was sent that the reader had got by then, or when it first connected. */

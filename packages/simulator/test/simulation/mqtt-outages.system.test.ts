@@ -1,4 +1,5 @@
 /** What one server's outage does to the MQTT clients of the other servers. */
+import { mock } from 'node:test'
 import { nodePlatform } from '@jwp/simulator'
 import { runPlan, whyNotConverged, type World, type WorldPlan } from '@jwp/simulator/world'
 import test from 'ava'
@@ -172,14 +173,14 @@ for (const [count, side] of [
     t.is(whyNotConverged(world), undefined)
   })
 
-test('a server that seeks a parent for long, with history still to copy, ends no session that has missed nothing', (t) => {
+/** s2 gets a snapshot, and the others freeze for 9 s before it has copied their history. */
+function runInterruptedCopy() {
   const clients = [
     reader('bystander', 'quiet/#', { servers: ['s2'] }),
     writer('near', healthy, 'data/near', 50),
     writer('far', ['s2'], 'far/away', 100),
   ]
   const more = { limits: { retentionBytes: 8_000 }, harmMs: 19_000 }
-  // The others freeze right after they have sent their snapshot.
   const atMs = run(clients, [cut(6_000)], more).whenMs('history-lost') + 10
   const pauses = healthy.map((name): Fault => ({
     kind: 'pause',
@@ -187,10 +188,29 @@ test('a server that seeks a parent for long, with history still to copy, ends no
     forMs: 9_000,
     target: { part: 'named', name },
   }))
-  const { named, whenMs } = run(clients, [cut(6_000), ...pauses], more)
-  t.true(whenMs('history-copied') > atMs + 9_000)
+  const result = run(clients, [cut(6_000), ...pauses], more)
+  return { ...result, waitedMs: result.whenMs('history-copied') - atMs }
+}
+
+test('a server that seeks a parent for long, with history still to copy, ends no session that has missed nothing', (t) => {
+  const { named, waitedMs } = runInterruptedCopy()
+  t.true(waitedMs > 9_000)
   t.deepEqual(named('bystander').lostSessions, [])
 })
+
+test.serial(
+  'subscribers that wait for history to be copied do not reopen their backlogs in every turn',
+  async (t) => {
+    const file = new URL('broker/history/reading/reader.js', import.meta.resolve('@jwp/server/core'))
+    const { Reader } = (await import(file.href)) as { Reader: { prototype: { resume: () => void } } }
+    const resume = mock.method(Reader.prototype, 'resume')
+    t.teardown(() => resume.mock.restore())
+    runInterruptedCopy()
+    const count = resume.mock.callCount()
+    t.log(count)
+    t.true(count > 0 && count < 50, String(count))
+  },
+)
 
 test('messages in flight when the root is cut off do not count as lost with its overflowed log', (t) => {
   const against = ['s1', 's2']

@@ -9,7 +9,7 @@ import type { StreamReader } from './stream-reader.js'
 import type { DeliveryParts } from './parts.js'
 
 export interface FanOutNeeds extends DeliveryParts {
-  readonly reader: Pick<StreamReader, 'read'>
+  readonly reader: Pick<StreamReader, 'beginTurn' | 'read'>
   readonly replays: Pick<Replays, 'count' | 'flush' | 'nextStepMs'>
   readonly control: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
@@ -40,6 +40,7 @@ export class FanOut {
     this.#hasMore = (replays.nextStepMs ?? Infinity) <= time.nowMs
     streams.splitOffLagging(log.base)
     streams.splitOffSmallWindows(commit.applied)
+    reader.beginTurn()
     for (const stream of [...streams.all]) {
       if (streams.isStuck(stream)) continue
       if (stream.isListDue) control.sendOnline(stream)

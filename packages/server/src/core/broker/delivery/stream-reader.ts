@@ -53,6 +53,8 @@ const historyBytes = 65_536
 
 export class StreamReader implements LogProjection {
   #backlogs = new WeakMap<Stream, Reader>()
+  /** By log index, whether the history after it is still being copied. Valid for one turn. */
+  readonly #isBeingCopied = new Map<LogIndex, boolean>()
   /**
    * The filters for the range of the backlog that contains the cursor, or undefined if the client's current filters
    * apply.
@@ -67,6 +69,11 @@ export class StreamReader implements LogProjection {
    */
   restart(): void {
     this.#backlogs = new WeakMap()
+  }
+
+  /** Call before the first `read` of a turn. */
+  beginTurn(): void {
+    if (this.#isBeingCopied.size > 0) this.#isBeingCopied.clear()
   }
 
   /**
@@ -214,6 +221,7 @@ export class StreamReader implements LogProjection {
    * wait
    */
   #readHistory(stream: Stream): boolean {
+    if (this.#stillAwaitsCopy(stream)) return false
     const { log, streams, writer, gaps, topicReaders } = this.needs
     const { clients, taken, durableBacklog } = stream
     const [only] = clients
@@ -278,6 +286,17 @@ export class StreamReader implements LogProjection {
     }
     writer.write(stream, buffer)
     return !backlog.isWaiting
+  }
+
+  /** After a snapshot, a whole fleet waits at one position. Opening each backlog in every turn would stall the server. */
+  #stillAwaitsCopy(stream: Stream): boolean {
+    const { log, losses } = this.needs
+    const { cursor } = stream
+    const backlog = this.#backlogs.get(stream)
+    if (backlog?.isWaiting !== true || backlog.position !== cursor) return false
+    if (!this.#isBeingCopied.has(cursor))
+      this.#isBeingCopied.set(cursor, losses.readable([cursor, log.base])[1] === cursor)
+    return this.#isBeingCopied.get(cursor)!
   }
 
   /**
