@@ -40,7 +40,7 @@ export async function takeScreenshots(
       await page.getByRole('main').getByText(text).first().waitFor()
       await save(name, 3_000)
     }
-    const lost = page.getByRole('status').getByText('was lost').waitFor()
+    const lost = page.getByRole('status').getByText(':3781').waitFor()
     await Promise.all([killRoot(), lost.then(() => save('tree-healed', 6_000))])
   } finally {
     await browser.close()
