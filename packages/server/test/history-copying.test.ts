@@ -33,6 +33,7 @@ function createCluster() {
     const policies = { isSettled: true, purged: 0, all: () => [], purgedUpTo: (): number => policies.purged }
     const past = createHistory({
       quarantine: { isOn: false },
+      role: { isOrphan: false },
       turnChanges: { note: () => undefined },
       lossLedger: new LossLedger({ time, outbox: { report: () => undefined } }),
       historyDisk: medium === 'disk' ? { historyFiles: store } : undefined,
