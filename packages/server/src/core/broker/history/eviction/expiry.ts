@@ -72,7 +72,9 @@ export class Expiry {
     const { topic, thinned } = row
     const inLog = this.needs.logTopics.totalsAfter(topic, storedUpTo)
     const isCounted = (this.needs.policies.of(topic || undefined)?.messages ?? Infinity) < Infinity
-    const duplicates = isCounted ? this.needs.history.duplicates.of(topic) : []
+    const duplicates = isCounted
+      ? this.needs.history.duplicates.of(topic, (series) => removals.read(series))
+      : []
     const duplicatesAfter = ({ timestamp }: Span): number =>
       duplicates.reduce((sum, series) => sum + series.count - countUpTo(series, 'timestamp', timestamp), 0)
     const judge: Judge = (span, count, bytes) =>
