@@ -73,6 +73,13 @@ test('troubleIn summarises several roots, orphans and a missing root', (t) => {
   t.is(troubleOf(server('b')), 'no root')
 })
 
-test("the live page's message rate is the growth of the log index per second", (t) => {
-  t.is(stateAfter([{ ...root, last: 10 }], [{ ...root, last: 35 }]).messagesPerSecond, 25)
+test("the live page's message rate counts what clients publish at all servers, and no other log entries", (t) => {
+  const before = [{ ...root, last: 10, messagesIn: 5 }, server('b', { messagesIn: 100 })]
+  const after = [{ ...root, last: 500, messagesIn: 20 }, server('b', { messagesIn: 110 })]
+  t.is(stateAfter(before, after).messagesPerSecond, 25)
+})
+
+test("a server that answers again does not add its whole count to the live page's message rate", (t) => {
+  const silent = server('b', { role: 'silent' })
+  t.is(stateAfter([root, silent], [root, server('b', { messagesIn: 9_000 })]).messagesPerSecond, 0)
 })

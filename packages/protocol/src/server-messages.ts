@@ -489,6 +489,8 @@ export interface ServerStatus {
   readonly clients: number
   /** The limit on logged-in clients; absent if unlimited. */
   readonly maxClients?: number | undefined
+  /** Messages received from clients since startup. Absent in older releases. */
+  readonly messagesIn?: number | undefined
   readonly log: {
     readonly first: LogIndex
     readonly last: LogIndex

@@ -189,6 +189,7 @@ const status = record({
   children: list(record({ id, address, size: count, core: flag }), 65_536),
   clients: count,
   maxClients: maybe(count),
+  messagesIn: maybe(count),
   log: record({ first: count, last: count, commit: count, applied: count, everywhere: count, bytes: count }),
   history: maybe(
     record({

@@ -16,6 +16,8 @@ export interface SampledServer {
   /** Why the server is silent, or a note that it is leaving. */
   readonly trouble?: string | undefined
   readonly clients: number
+  /** Messages received from clients since startup. Undefined if the server does not say. */
+  readonly messagesIn?: number | undefined
   /** The server's last log index, its commit index, and the index that every server has applied. */
   readonly last: LogIndex
   readonly committed: LogIndex

@@ -125,11 +125,15 @@ function eventOf(
   return undefined
 }
 
-/** Log entries appended per second between two samples. */
+/** The messages per second that clients have published between two samples, at the servers that are in both. */
 function rate(before: TreeSample, now: TreeSample): number {
   const seconds = (now.atMs - before.atMs) / 1_000
-  const last = ({ servers }: TreeSample): number => Math.max(0, ...servers.map(({ last }) => last))
-  return seconds <= 0 ? 0 : Math.max(0, (last(now) - last(before)) / seconds)
+  const earlier = new Map(before.servers.map(({ id, messagesIn }) => [id, messagesIn]))
+  const messages = now.servers.reduce(
+    (sum, { id, messagesIn = 0 }) => sum + Math.max(0, messagesIn - (earlier.get(id) ?? messagesIn)),
+    0,
+  )
+  return seconds <= 0 ? 0 : messages / seconds
 }
 
 /** Describes what is wrong with the tree, or returns undefined if all servers are attached under one root. */

@@ -168,6 +168,7 @@ export function statusOf(needs: Parts): ServerStatus {
     })),
     clients: sessions.count,
     maxClients: capacity.limit,
+    messagesIn: queue.activitiesPublished,
     log: {
       first: log.base + 1,
       last: log.last,

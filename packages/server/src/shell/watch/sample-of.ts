@@ -52,9 +52,9 @@ function sampledServer(
   atMs: number,
   names: ReadonlyMap<ServerId, string>,
 ): SampledServer {
-  const { id, name, hostname, port, role, ancestry, clients, log, pending, search } = status
+  const { id, name, hostname, port, role, ancestry, clients, messagesIn, log, pending, search } = status
   return {
-    ...{ id, name, place: `${hostname}:${port}`, role, clients },
+    ...{ id, name, place: `${hostname}:${port}`, role, clients, messagesIn },
     parent: role === 'child' ? ancestry[0]?.id : undefined,
     trouble: status.leaving
       ? 'shutting down'
