@@ -14,7 +14,7 @@ import { Rehearsal } from './run.js'
 import { faultKinds, type FaultKind } from './schedule.js'
 
 export const rehearsalUsage = `npm run bench -- rehearsal [--minutes 60] [--seed N] [--strict] [--upgrade] [--out FOLDER]
-    [--devices 2000] [--rate 10] [--faults KIND,…] [--program FILE] [--screenshots FOLDER]
+    [--devices 2000] [--rate 7] [--faults KIND,…] [--program FILE] [--screenshots FOLDER]
                                                     production with faults, audited by its clients (needs root)
 npm run bench -- rehearsal --audit FOLDER           audit and draw a finished run again
 `
@@ -66,7 +66,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
   if (!(minutes >= 1 && minutes <= 1_440)) throw new Error('--minutes takes a number from 1 to 1440')
   if (!Number.isInteger(devices) || devices < 1 || devices > 4_000)
     throw new Error('--devices takes a whole number from 1 to 4000')
-  const rate = Number(values.rate ?? 10)
+  const rate = Number(values.rate ?? 7)
   if (!(rate >= 1 && rate <= 500)) throw new Error('--rate takes a number from 1 to 500')
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error('--seed takes a whole number')
   const kinds = (values.faults?.split(',') ?? faultKinds) as FaultKind[]
