@@ -10,6 +10,12 @@ export interface Subscription extends Reading {
   readonly qos: 1 | 2
 }
 
+/**
+ * MQTT.js gives a message up if its session has ended, or if the connection ends while the message waits behind resent
+ * ones.
+ */
+const givingUp = /^(Session lost|Connection closed)/
+
 export class MqttSession {
   readonly client: MqttClient
   /** Resolves at the first SUBACK, or at the first CONNACK if there is nothing to subscribe to. */
@@ -70,7 +76,7 @@ export class MqttSession {
     record(this.name, { saw: 'sent', stream, n, ...(qos === 1 && { mayRepeat: true }) })
     this.client.publish(topic, `${stream} ${n}`, { qos, retain }, (error) => {
       if (!error) record(this.name, { saw: 'acknowledged', stream, n })
-      else if (error.message.startsWith('Session lost')) record(this.name, { saw: 'abandoned', stream, n })
+      else if (givingUp.test(error.message)) record(this.name, { saw: 'abandoned', stream, n })
       else record(this.name, { saw: 'failure', info: `could not publish ${stream} #${n}: ${error.message}` })
     })
   }

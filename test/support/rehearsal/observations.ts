@@ -22,7 +22,7 @@ export type Sight =
   /** `mayRepeat`: it is published at QoS 1. */
   | { readonly saw: 'sent'; readonly stream: string; readonly n: number; readonly mayRepeat?: boolean }
   | { readonly saw: 'acknowledged' | 'received'; readonly stream: string; readonly n: number }
-  /** The publisher's session has ended, so it was told that this message may be lost, and does not resend it. */
+  /** The publisher's library has reported that this message may be lost, and does not resend it. */
   | { readonly saw: 'abandoned'; readonly stream: string; readonly n: number }
   | { readonly saw: 'connected' | 'disconnected' | 'woke' }
   /** The device has ended its connection, with DISCONNECT or without. */
