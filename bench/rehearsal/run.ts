@@ -73,6 +73,8 @@ export class Rehearsal {
       this.#say('all clients have subscribed')
       jwp.program = current
       await Promise.all([this.#sample(), this.#disturb()])
+      // The audit blocks this process, which would look like a wait for a core.
+      this.#machine.close()
       await this.#settle()
     } finally {
       this.#machine?.close()

@@ -47,7 +47,7 @@ test('rehearsal audit: it names lost, repeated, reordered and invented messages'
   )
 })
 
-test('rehearsal audit: a job may repeat only if the member that had it has lost its connection', (t) => {
+test('rehearsal audit: a job may repeat if the member that had it has lost its connection', (t) => {
   const members = ['a', 'b'].flatMap((name) => reader(name, { group: 'g' }))
   const once = [...members, ...sends(100, 1), gets(101, 'a', 1)]
   t.deepEqual(judge(once), [])
@@ -56,6 +56,21 @@ test('rehearsal audit: a job may repeat only if the member that had it has lost 
   t.deepEqual(judge([...once, ...reconnects(102, 'a'), gets(105, 'b', 1)]), [
     '1 repeated: QoS 1 or a job, and a connection has ended',
   ])
+})
+
+test("rehearsal audit: a job may also repeat if its member's server hangs just as the member gets it", (t) => {
+  const members = ['a', 'b'].flatMap((name) => reader(name, { group: 'g' }))
+  const twice = [...members, ...sends(100, 1), gets(101, 'a', 1), gets(115, 'b', 1)]
+  t.deepEqual(judge(twice, [fault('pause', 101.1, 110, 'a')], true), [
+    "1 repeated: a job, and its member's server has failed",
+  ])
+  for (const other of [
+    fault('pause', 101.1, 110, 'b', 'ann'),
+    fault('pause', 104, 110, 'a'),
+    fault('pause', 101.1, 102, 'a'),
+    fault('restart-clock', 101.1, 110, 'a'),
+  ])
+    t.deepEqual(judge(twice, [other]), ['repeated'])
 })
 
 test('rehearsal audit: only a long enough partition that touches a reader allows two orders, and not in strict mode', (t) => {

@@ -29,8 +29,11 @@ interface Allowance {
   readonly kinds: readonly FindingKind[]
   readonly needs?: Circumstance
   /** Which faults break the condition. If absent, it needs none. */
-  readonly fault?: (fault: InjectedFault, isStrict: boolean) => boolean
+  readonly fault?: (fault: InjectedFault, isStrict: boolean, finding: Finding) => boolean
 }
+
+/** Messages that are in flight when a fault begins, and the healing after its end, count as part of it. */
+const marginMs = { before: 2_000, after: 20_000 }
 
 const partitionOf =
   (leastMs: number) =>
@@ -40,6 +43,13 @@ const partitionOf =
 const isOverflow = ({ kind }: InjectedFault, isStrict: boolean): boolean =>
   !isStrict && kind === 'overflowing-partition'
 
+/** The member's connection can outlast such a fault, but its acknowledgement does not reach the others in time. */
+const strandsAcknowledgement = (fault: InjectedFault, _: boolean, { first }: Finding): boolean =>
+  /^pause(-host)?$|partition$/.test(fault.kind) &&
+  fault.toMs - fault.fromMs > 1_150 &&
+  fault.clients.includes(first!.client) &&
+  Math.abs(first!.atMs - fault.fromMs) <= marginMs.before
+
 const allowances: readonly Allowance[] = [
   { condition: 'QoS 1 or a job, and a connection has ended', kinds: ['repeated'], needs: 'resent' },
   { condition: 'a partition of more than 1.15 s', kinds: ['not in total order'], fault: partitionOf(1_150) },
@@ -48,6 +58,12 @@ const allowances: readonly Allowance[] = [
     kinds: ['repeated'],
     needs: 'group',
     fault: partitionOf(1_150),
+  },
+  {
+    condition: "a job, and its member's server has failed",
+    kinds: ['repeated'],
+    needs: 'group',
+    fault: strandsAcknowledgement,
   },
   { condition: 'a partition of more than 30 s', kinds: ['false will'], fault: partitionOf(30_000) },
   {
@@ -71,9 +87,6 @@ const allowances: readonly Allowance[] = [
   },
 ]
 
-/** Messages that are in flight when a fault begins, and the healing after its end, count as part of it. */
-const marginMs = { before: 2_000, after: 20_000 }
-
 export function audit(
   observations: readonly Observation[],
   { isStrict, retentionMs, faults }: Conditions,
@@ -87,7 +100,7 @@ export function audit(
       ({ kinds, needs, fault }) =>
         kinds.includes(finding.kind) &&
         (needs === undefined || finding.circumstances?.includes(needs) === true) &&
-        (fault === undefined || causes.some((cause) => fault(cause, isStrict))),
+        (fault === undefined || causes.some((cause) => fault(cause, isStrict, finding))),
     )
     const key = `${finding.kind}: ${allowance?.condition}`
     if (allowance === undefined) violations.push(finding)

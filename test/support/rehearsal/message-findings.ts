@@ -73,6 +73,7 @@ function repeated(first: Receipt, { message, reader, atMs }: Receipt): Finding {
     text: `${reader.name} got ${nameOf(message)} ${atMs - first.atMs} ms after ${first.reader.name}`,
     clients: [publisher.name, ...first.reader.names, ...reader.names],
     ...{ fromMs: sentMs, toMs: atMs, circumstances },
+    first: { client: first.reader.name, atMs: first.atMs },
   }
 }
 

@@ -72,6 +72,8 @@ export interface Finding {
   readonly fromMs: number
   readonly toMs: number
   readonly circumstances?: readonly Circumstance[]
+  /** For a repeat: who got the message first, and when. */
+  readonly first?: Pick<Observation, 'client' | 'atMs'>
   /** For a notice of loss: whether any message for its reader was sent in this time. */
   readonly wasDueIn?: (fromMs: number, toMs: number) => boolean
 }
