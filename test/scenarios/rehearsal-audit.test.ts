@@ -157,6 +157,19 @@ test('rehearsal audit: a will is false if its connection goes on working, or has
   ])
 })
 
+test('rehearsal audit: in strict mode, a fault touches all clients if the other servers have dropped theirs too', (t) => {
+  const will = [
+    ...[connects(0, 'lamp'), status(1, 'online 1'), at(50, 'lamp', { saw: 'slept', isClean: true })],
+    ...[status(51, 'offline'), at(200, 'lamp', { saw: 'woke' }), connects(201, 'lamp')],
+  ]
+  const dropped = [...will, connects(0, 'fan'), ...reconnects(50, 'fan')]
+  const restart = (...clients: string[]) => [fault('restart', 45, 55, ...clients)]
+  t.deepEqual(judge(dropped, restart(), true), ['1 false will: a DISCONNECT to a failed server'])
+  t.deepEqual(judge(dropped, restart('fan'), true), ['false will'])
+  t.deepEqual(judge(dropped, restart()), ['false will'])
+  t.deepEqual(judge(will, restart(), true), ['false will'])
+})
+
 test('rehearsal audit: it names outdated retained values and stranded clients', (t) => {
   const lamp = [connects(0, 'lamp'), ...[1, 2].flatMap((n) => sends(n, n, 'lamp', 'state/lamp'))]
   const read = (state: string, status: string) =>

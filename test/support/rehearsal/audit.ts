@@ -92,7 +92,7 @@ export function audit(
   { isStrict, retentionMs, faults }: Conditions,
 ): Verdict {
   const timelines = new Timelines(observations)
-  const reaches = faults.map((fault) => reachOf(fault, timelines))
+  const reaches = faults.map((fault) => reachOf(fault, timelines, isStrict))
   const [violations, allowed] = [[] as Finding[], new Map<string, number>()]
   for (const finding of [...messageFindings(timelines, retentionMs), ...stateFindings(timelines)]) {
     const causes = faults.filter((_, k) => reaches[k]!(finding))
@@ -118,9 +118,19 @@ export function audit(
 }
 
 /** A fault touches the clients of the servers that it strikes, and those that connect meanwhile and may land there. */
-function reachOf(fault: InjectedFault, { clients }: Timelines): (finding: Finding) => boolean {
+function reachOf(
+  fault: InjectedFault,
+  { clients }: Timelines,
+  isStrict: boolean,
+): (finding: Finding) => boolean {
   const [fromMs, toMs] = [fault.fromMs - marginMs.before, fault.toMs + marginMs.after]
   const touched = new Set(fault.clients)
+  // In strict mode, the other servers also close their connections if they cannot commit. Devices that were just
+  // falling asleep do not notice that, so the evidence is that many others did.
+  const dropped = [...clients.values()].filter(
+    (each) => !touched.has(each.name) && each.disconnectsIn(fromMs, toMs) && !each.sleepsIn(fromMs, toMs),
+  )
+  if (isStrict && dropped.length > clients.size / 10) for (const name of clients.keys()) touched.add(name)
   for (const { name, connections } of clients.values())
     if (connections.some((each) => each.fromMs >= fromMs && each.fromMs <= toMs)) touched.add(name)
   return (finding) =>
