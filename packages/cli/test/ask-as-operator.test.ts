@@ -49,6 +49,15 @@ test('a token with characters that are invalid in an HTTP header gives a clear e
   t.throws(() => operatorTarget(asked, ''), { message: /invalid in an HTTP header/ })
 })
 
+test('a backup is requested again while the server has no committing root, but not after another refusal', async (t) => {
+  const codes = [503, 503, 400]
+  const target = await fakeServer(t, (_request, response) => {
+    const code = codes.shift()!
+    response.writeHead(code).end(JSON.stringify({ error: `refused with ${code}` }))
+  })
+  await t.throwsAsync(runBackup(join(tmpdir(), 'never-written'), target), { message: 'refused with 400' })
+})
+
 test('a server that dies during a backup leaves the previous backup file intact', async (t) => {
   const target = await fakeServer(t, ({ socket }, response) => response.write('half', () => socket.end()))
   const folder = mkdtempSync(join(tmpdir(), 'jwp-test-'))

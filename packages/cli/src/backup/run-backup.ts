@@ -4,15 +4,33 @@
  */
 import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
 import { pipeline } from 'node:stream/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
-import { operatorTarget, type TargetOptions } from '../access/ask-as-operator.js'
+import { operatorTarget, type OperatorTarget, type TargetOptions } from '../access/ask-as-operator.js'
 import { findServer } from '../access/find-server.js'
-import { operatorStream } from '../access/operator-answer.js'
+import { operatorStream, RequestRejected } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { counted } from '../terminal/readable-numbers.js'
 import { withProgress } from './with-progress.js'
 import { print } from '../terminal/print.js'
+
+/** A strict server refuses a backup during a failover, which must not fail a scheduled one. */
+const [retryForMs, retryEveryMs] = [10_000, 500]
+
+async function requestBackup(place: OperatorTarget, allowsStale: boolean): Promise<IncomingMessage> {
+  const advice = 'use another server (--server), or if none commits, a new file and --allow-stale'
+  for (const untilMs = performance.now() + retryForMs; ; await sleep(retryEveryMs))
+    try {
+      return await operatorStream(place, allowsStale ? '/backup?allow-stale' : '/backup', 'jwp backup', {
+        advice,
+      })
+    } catch (error) {
+      if (!(error instanceof RequestRejected && error.status === 503) || performance.now() >= untilMs)
+        throw error
+    }
+}
 
 /** @throws CliFailure */
 export async function runBackup(
@@ -24,12 +42,7 @@ export async function runBackup(
     server === undefined
       ? operatorTarget(asked, 'jwp backup <file> -rh <host> -rp <port>')
       : await findServer({ ...asked, server })
-  const response = await operatorStream(
-    place,
-    asked.allowStale === true ? '/backup?allow-stale' : '/backup',
-    'jwp backup',
-    { advice: 'use another server (--server), or if none commits, a new file and --allow-stale' },
-  )
+  const response = await requestBackup(place, asked.allowStale === true)
   const draft = `${file}.${process.pid}.part`
   try {
     // Flush before the rename, so that a power failure cannot leave an incomplete backup.
