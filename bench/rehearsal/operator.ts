@@ -67,10 +67,16 @@ export class Operator {
     return names
   }
 
-  /** Resolves when the server has exited. */
-  async drain(host: Host): Promise<void> {
-    if (this.hasOldServers) await this.deployment.jwp.operateWith(jwpFile, host, 'drain', '--exit')
-    else await this.run('drain', host.name, '--exit')
+  /** Resolves when the server has exited. A strict cluster keeps it during a failover, and advises another try. */
+  async drain(host: Host, tries = 3): Promise<void> {
+    try {
+      if (this.hasOldServers) await this.deployment.jwp.operateWith(jwpFile, host, 'drain', '--exit')
+      else await this.run('drain', host.name, '--exit')
+    } catch (error) {
+      if (tries === 1 || !(error as Error).message.includes('repeat this command')) throw error
+      await this.deployment.jwp.untilOneTree()
+      return this.drain(host, tries - 1)
+    }
     await this.deployment.server(host).ended
   }
 
