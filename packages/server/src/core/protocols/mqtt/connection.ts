@@ -26,6 +26,7 @@ import { causeOfRejection, classify, mayRetryConnect, reasonFor, type Rejection 
 import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
+import { isRequest } from './stale-input.js'
 import type { Statistics } from './statistics.js'
 import { SessionOwnership } from './session-ownership.js'
 import { appended } from '../../base/appended.js'
@@ -37,7 +38,7 @@ import { appended } from '../../base/appended.js'
 const receiveMaximum = 1_024
 /** The timeout for CONNECT and CONNACK. It is long because both input and logins queue under load. */
 const acceptWithinMs = 60_000
-/** A client may have given up waiting by then. That goes unnoticed, since its socket is not read before CONNACK. */
+/** A client may have given up waiting by then, although the end of its connection has not arrived yet. */
 const lateConnackMs = 1_000
 /** Reading pauses when more packets than this are deferred, or if one has a payload. */
 const maxDeferred = 64
@@ -280,8 +281,7 @@ export class Connection {
    */
   socketClosed(): boolean {
     if (this.session !== undefined) this.#runDeferred(this.session, true)
-    const hasRequests =
-      this.#early?.some(({ type }) => type === 'publish' || type.endsWith('subscribe')) ?? false
+    const hasRequests = this.#early?.some(isRequest) ?? false
     return (this.#isLingering = hasRequests && this.memory.linger())
   }
 

@@ -86,7 +86,7 @@ export class StaleInput {
     if (packets.length === 0) return
     if (connection.session === undefined) {
       // A client that pipelines its requests does not wait for CONNACK, so it has not given up.
-      const hasRequests = packets.some(({ type }) => type === 'publish' || type.endsWith('subscribe'))
+      const hasRequests = packets.some(isRequest)
       const hasGivenUp = !hasRequests && (hasEnded || packets.some(isDisconnect))
       return hasGivenUp ? connection.close() : this.handle(connection, packets)
     }
@@ -143,3 +143,6 @@ export class StaleInput {
 }
 
 const isDisconnect = ({ type }: ClientPacket): boolean => type === 'disconnect'
+
+/** Whether the server must handle this packet even if its client has not waited for CONNACK. */
+export const isRequest = ({ type }: ClientPacket): boolean => type === 'publish' || type.endsWith('subscribe')

@@ -5,10 +5,13 @@
 import type { LineConnection } from '@jwp/lines'
 import type { mqtt } from '@jwp/server/core'
 import { Fifo } from '../../../core/protocols/mqtt/fifo.js'
+import { isRequest } from '../../../core/protocols/mqtt/stale-input.js'
 import type { Decoder } from './decoder.js'
 
 /** Reading ahead starts after a pause of this length, well within the shortest keep-alive of one second. */
 const checkEveryMs = 200
+/** Before CONNACK it starts later, so that a client that half-closes right after CONNECT usually gets its answer. */
+const checksBeforeConnack = 5
 /** The heap that a waiting buffer takes, rounded up so that short buffers cannot fill the heap. */
 const bufferCost = 1_024
 /** Waiting input is handled in steps of about one socket read. */
@@ -34,8 +37,10 @@ export interface PacketSink {
 }
 
 export class ReadAhead {
-  /** CONNACK has been sent. Until then, the client is not read ahead. */
+  /** CONNACK has been sent. */
   isAccepted = false
+  /** The client has published or subscribed without waiting for CONNACK. */
+  #hasPipelined = false
   readonly #waiting = new Fifo<Buffer>()
   #waitingBytes = 0
   #isPaused = false
@@ -45,7 +50,8 @@ export class ReadAhead {
   readonly #reportsOfEnd: (() => void)[] = []
   /** The timer that runs while reading is paused or packets are queued. */
   #timer: NodeJS.Timeout | undefined
-  #isLongPause = false
+  /** How often that timer has fired. */
+  #checks = 0
 
   constructor(
     private readonly connection: Pick<LineConnection, 'abort' | 'blocked' | 'pause' | 'resume'>,
@@ -56,11 +62,14 @@ export class ReadAhead {
 
   take(bytes: Buffer): void {
     const { decoder, sink } = this
-    if (this.#isFlowing) {
+    if (this.#isFlowing || !this.isAccepted) {
       const packets = decoder.take(bytes)
       if (packets.length > 0) sink.completed()
+      if (!this.isAccepted) this.#hasPipelined ||= packets.some(isRequest)
       // Notify the core even without a complete packet: a large one may take longer than the keep-alive interval.
-      return sink.handle(packets)
+      sink.handle(packets)
+      if (this.#isPaused) this.#regulate()
+      return
     }
     const { urgent, deferred } = decoder.takeUrgent(bytes)
     if (urgent.length + deferred.length > 0) sink.completed()
@@ -128,7 +137,7 @@ export class ReadAhead {
 
   #check(): void {
     if (!this.sink.isOpen()) return this.discard()
-    this.#isLongPause = true
+    this.#checks++
     this.#regulate()
   }
 
@@ -144,14 +153,23 @@ export class ReadAhead {
    * our responses. After it has half-closed, reading on would close the socket before the buffered packets are handled.
    */
   get #mayReadAhead(): boolean {
-    const isUseful = this.isAccepted && this.#isLongPause && !this.connection.blocked && !this.#hasEnded
+    if (!this.isAccepted) return this.#awaitsGivingUp
+    const isUseful = this.#checks > 0 && !this.connection.blocked && !this.#hasEnded
     return isUseful && this.#waitingBytes < this.budget.freeBytes
+  }
+
+  /**
+   * A client whose login is slow may close its socket and try another server. Unless that is noticed, its login later
+   * takes over the new connection. A client that pipelines its requests does not wait, so it cannot give up.
+   */
+  get #awaitsGivingUp(): boolean {
+    return this.#checks >= checksBeforeConnack && !this.#hasPipelined && this.decoder.partialBytes === 0
   }
 
   #stopTimer(): void {
     clearInterval(this.#timer)
     this.#timer = undefined
-    this.#isLongPause = false
+    this.#checks = 0
   }
 
   #count(bytes: number): void {
