@@ -112,7 +112,7 @@ export class Clients {
       // Its log does not tell a retained message from a repeated one.
       { rh: 2 },
     )
-    this.record(user, { saw: 'connected' })
+    this.record(user, { saw: 'connected', isMqtt: true })
     this.record(user, {
       saw: 'subscribed',
       streams: devices.map((name) => `state/${name}`),
@@ -121,7 +121,7 @@ export class Clients {
     createInterface(nodeRed.child.stdout!).on('line', (line) => {
       const [, stream, n] = /\[debug:\S+\] (\S+) (\d+)$/.exec(line) ?? []
       if (stream !== undefined) this.record(user, { saw: 'received', stream, n: Number(n) })
-      else if (line.includes('Connected to broker')) this.record(user, { saw: 'connected' })
+      else if (line.includes('Connected to broker')) this.record(user, { saw: 'connected', isMqtt: true })
       else if (line.includes('Disconnected from broker')) this.record(user, { saw: 'disconnected' })
     })
   }

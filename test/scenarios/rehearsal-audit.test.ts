@@ -73,6 +73,18 @@ test("rehearsal audit: a job may also repeat if its member's server hangs just a
     t.deepEqual(judge(twice, [other]), ['repeated'])
 })
 
+test('rehearsal audit: only an MQTT client that has reconnected during a partition may get a message again', (t) => {
+  const twice = (isMqtt: boolean) => [
+    ...[...reader('bob'), ...sends(100, 1), gets(101, 'bob', 1), at(102, 'bob', { saw: 'disconnected' })],
+    ...[at(105, 'bob', { saw: 'connected', isMqtt }), gets(106, 'bob', 1)],
+  ]
+  const partition = fault('partition', 99, 110, 'bob')
+  t.deepEqual(judge(twice(true), [partition]), ['1 repeated: an MQTT client has reconnected in a partition'])
+  t.deepEqual(judge(twice(false), [partition]), ['repeated'])
+  t.deepEqual(judge(twice(true), [partition], true), ['repeated'])
+  t.deepEqual(judge(twice(true), [fault('partition', 99, 104, 'bob')]), ['repeated'])
+})
+
 test('rehearsal audit: only a long enough partition that touches a reader allows two orders, and not in strict mode', (t) => {
   const seen = [
     ...['a', 'b'].flatMap((name) => reader(name, { audience: 'chat' })),

@@ -50,7 +50,7 @@ export class MqttSession {
         isOpen = true
         this.connections++
         isSubscribed &&= packet.sessionPresent
-        record(name, { saw: 'connected' })
+        record(name, { saw: 'connected', isMqtt: true })
       })
       this.client.on('connect', () => {
         if (subscription === undefined) subscribed()

@@ -50,6 +50,14 @@ const strandsAcknowledgement = (fault: InjectedFault, _: boolean, { first }: Fin
   fault.clients.includes(first!.client) &&
   Math.abs(first!.atMs - fault.fromMs) <= marginMs.before
 
+const mayHaveChangedSides = (
+  fault: InjectedFault,
+  isStrict: boolean,
+  { reconnectionsMs = [] }: Finding,
+): boolean =>
+  partitionOf(1_150)(fault, isStrict) &&
+  reconnectionsMs.some((atMs) => atMs >= fault.fromMs && atMs <= fault.toMs)
+
 const allowances: readonly Allowance[] = [
   { condition: 'QoS 1 or a job, and a connection has ended', kinds: ['repeated'], needs: 'resent' },
   { condition: 'a partition of more than 1.15 s', kinds: ['not in total order'], fault: partitionOf(1_150) },
@@ -64,6 +72,11 @@ const allowances: readonly Allowance[] = [
     kinds: ['repeated'],
     needs: 'group',
     fault: strandsAcknowledgement,
+  },
+  {
+    condition: 'an MQTT client has reconnected in a partition',
+    kinds: ['repeated'],
+    fault: mayHaveChangedSides,
   },
   { condition: 'a partition of more than 30 s', kinds: ['false will'], fault: partitionOf(30_000) },
   {

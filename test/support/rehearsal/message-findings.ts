@@ -74,6 +74,10 @@ function repeated(first: Receipt, { message, reader, atMs }: Receipt): Finding {
     clients: [publisher.name, ...first.reader.names, ...reader.names],
     ...{ fromMs: sentMs, toMs: atMs, circumstances },
     first: { client: first.reader.name, atMs: first.atMs },
+    reconnectionsMs: [
+      ...publisher.mqttReconnectionsIn(sentMs, acknowledgedMs),
+      ...reader.mqttReconnectionsIn(first.atMs, atMs),
+    ],
   }
 }
 

@@ -24,7 +24,8 @@ export type Sight =
   | { readonly saw: 'acknowledged' | 'received'; readonly stream: string; readonly n: number }
   /** The publisher's library has reported that this message may be lost, and does not resend it. */
   | { readonly saw: 'abandoned'; readonly stream: string; readonly n: number }
-  | { readonly saw: 'connected' | 'disconnected' | 'woke' }
+  | { readonly saw: 'connected'; readonly isMqtt?: boolean }
+  | { readonly saw: 'disconnected' | 'woke' }
   /** The device has ended its connection, with DISCONNECT or without. */
   | { readonly saw: 'slept'; readonly isClean: boolean }
   /** The client was told that it has missed messages. A device records a new session once it has subscribed again. */
@@ -74,6 +75,8 @@ export interface Finding {
   readonly circumstances?: readonly Circumstance[]
   /** For a repeat: who got the message first, and when. */
   readonly first?: Pick<Observation, 'client' | 'atMs'>
+  /** For a repeat: when an MQTT client that carried the message has connected again meanwhile. */
+  readonly reconnectionsMs?: readonly number[]
   /** For a notice of loss: whether any message for its reader was sent in this time. */
   readonly wasDueIn?: (fromMs: number, toMs: number) => boolean
 }

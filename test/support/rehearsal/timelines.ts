@@ -23,6 +23,7 @@ export interface Connection {
   toMs: number
   /** When a server last answered or delivered a message on it. */
   workedMs: number
+  readonly isMqtt: boolean
   isClean?: boolean
 }
 
@@ -42,6 +43,15 @@ export class Timeline {
 
   disconnectsIn(fromMs: number, toMs: number): boolean {
     return this.connections.some((each) => each.toMs >= fromMs && each.toMs <= toMs)
+  }
+
+  /** When this client has replaced an MQTT connection that ended in this time. */
+  mqttReconnectionsIn(fromMs: number, toMs: number): number[] {
+    return this.connections
+      .filter(
+        (each, k) => each.isMqtt && each.fromMs <= toMs && (this.connections[k - 1]?.toMs ?? -1) >= fromMs,
+      )
+      .map((each) => each.fromMs)
   }
 
   sleepsIn(fromMs: number, toMs: number): boolean {
@@ -103,7 +113,12 @@ export class Timelines {
         return
       case 'connected':
         if (open !== undefined) open.toMs = atMs
-        client.connections.push({ fromMs: atMs, toMs: Infinity, workedMs: atMs })
+        client.connections.push({
+          fromMs: atMs,
+          toMs: Infinity,
+          workedMs: atMs,
+          isMqtt: observation.isMqtt === true,
+        })
         return
       case 'slept':
         client.sleeps.push({ fromMs: atMs, toMs: Infinity })
