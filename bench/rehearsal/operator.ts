@@ -1,5 +1,6 @@
 /** The rehearsal's operator, who works from a laptop through HAProxy, as the manual describes. */
-import { writeFileSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { caFile, publicName } from '#support/reference/credentials.js'
@@ -12,6 +13,11 @@ import { aclRules, deviceNames, users } from './population.js'
 const jwpFile = inCheckout('packages/cli/bin/jwp.js')
 /** The operator API takes bodies of up to 16 KiB. */
 const firmwareChunkBytes = 16_000
+
+interface Account {
+  readonly username: string
+  readonly password: string
+}
 
 export class Operator {
   /** A server of the previous release relays no command, so commands then run on a server's host. */
@@ -119,28 +125,35 @@ export class Operator {
     }
   }
 
+  /** Sets each device's password again, as the upgrade guide advises. That disconnects the devices one by one. */
+  async declarePasswordsRandom(devices: number): Promise<void> {
+    const names = new Set(deviceNames(devices))
+    const accounts = JSON.parse(readFileSync(this.passwordsFile, 'utf8')) as Account[]
+    const ofDevices = accounts.filter(({ username }) => names.has(username))
+    await this.#changeAccounts(ofDevices, { does: 'passwd', isRandom: true }, ['--rate', '25/s'])
+  }
+
   /** The previous release has no bulk form. */
   async #addSingly(names: readonly string[]): Promise<void> {
+    const accounts = names.map((username) => ({ username, password: randomBytes(16).toString('hex') }))
+    await this.#changeAccounts(accounts, { does: 'add' }, ['--parallel', '--parallel-max', '4'])
+    writeFileSync(this.passwordsFile, JSON.stringify(accounts))
+  }
+
+  /** @param pace curl's options for the number of requests at a time */
+  async #changeAccounts(
+    accounts: readonly Account[],
+    change: object,
+    pace: readonly string[],
+  ): Promise<void> {
     const { alpha, credentials } = this.deployment.site
-    const accounts = names.map((username) => ({ username, password: crypto.randomUUID() }))
     const requests = accounts.map(({ username, password: secret }) =>
       [
         `url = "https://alpha:3781/users"\ncacert = "${caFile}"\noauth2-bearer = "${credentials.operatorToken}"\nfail`,
-        `data = ${JSON.stringify(JSON.stringify({ does: 'add', username, secret }))}\n`,
+        `data = ${JSON.stringify(JSON.stringify({ ...change, username, secret }))}\n`,
       ].join('\n'),
     )
     const file = alpha.configure('users.curl', requests.join('next\n'))
-    await alpha.run([
-      'curl',
-      '--silent',
-      '--show-error',
-      '--fail-early',
-      '--parallel',
-      '--parallel-max',
-      '4',
-      '--config',
-      file,
-    ])
-    writeFileSync(this.passwordsFile, JSON.stringify(accounts))
+    await alpha.run(['curl', '--silent', '--show-error', '--fail-early', ...pace, '--config', file])
   }
 }

@@ -3,7 +3,7 @@ import { lengthOf } from '@jwp/cli/dist/chaos/span.js'
 import type { Verdict } from '#support/rehearsal/audit.js'
 import type { FindingKind } from '#support/rehearsal/observations.js'
 import type { RunRecord } from './record.js'
-import { trendOf, type Trend } from './samples.js'
+import { trendFromMinutes, trendOf, type Trend } from './samples.js'
 
 const kinds: readonly FindingKind[] = [
   ...(['lost', 'repeated', 'reordered', 'not in total order', 'gap', 'ended session'] as const),
@@ -19,8 +19,6 @@ const populations = {
   'Node-RED': /^node-red/,
 }
 const examplesPerKind = 5
-/** In a shorter run, the history and the heap are still filling in the second half. */
-const trendFromMinutes = 30
 
 const number = (value: number): string => Math.round(value).toLocaleString('en')
 

@@ -10,10 +10,10 @@ import { buildOf, releases } from '#support/releases.js'
 import type { InjectedFault } from '#support/rehearsal/observations.js'
 import { pause } from '../processes.js'
 import { Clients } from './clients.js'
-import { faults } from './faults.js'
+import { balanceAgain, faults, restartHaproxyTowards, type Fault } from './faults.js'
 import { Operator } from './operator.js'
 import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './record.js'
-import { Sampler, type Sample } from './samples.js'
+import { trendFromMinutes, Sampler, type Sample } from './samples.js'
 import { takeScreenshots } from './screenshots.js'
 import { drawFaults, type PlannedFault } from './schedule.js'
 
@@ -24,6 +24,8 @@ const logBytesOf = ({ devices, rate }: RehearsalOptions): number =>
 const faultEveryMs = 60_000
 /** The least time between one fault's end and the next one's start. */
 const restMs = 20_000
+/** The time to allow per device when a fleet reconnects whose passwords need scrypt. */
+const scryptMs = 30
 const sampleEveryMs = 15_000
 /** How long the clients have to get all their messages after the last one was sent. */
 const settleWithinMs = 180_000
@@ -37,6 +39,7 @@ export class Rehearsal {
   readonly #busyCores: number[] = []
   #machine: MachineWatch | undefined
   #startMs = 0
+  #sparesSurvivor = false
 
   constructor(
     private readonly options: RehearsalOptions,
@@ -89,11 +92,12 @@ export class Rehearsal {
     return this.#startMs + 60_000 * this.options.minutes
   }
 
-  get #isSecondHalf(): boolean {
-    return 2 * Date.now() > this.#startMs + this.#endMs
+  /** The part of the run that has passed, from 0 to 1. */
+  get #progress(): number {
+    return (Date.now() - this.#startMs) / (this.#endMs - this.#startMs)
   }
 
-  /** From half time on, this server's process keeps running, so that a leak would show. */
+  /** After the first third of a long run, this server's process keeps running, so that a leak would show. */
   get #survivor(): Host {
     return this.#deployment.site.servers[this.options.seed % 3]!
   }
@@ -109,8 +113,10 @@ export class Rehearsal {
     if (this.options.screenshots !== undefined) await this.#takeScreenshots(this.options.screenshots)
     for (const planned of drawFaults(this.options.seed, this.options.kinds)) {
       if (Date.now() + restMs >= this.#endMs) return
+      if (this.options.minutes >= trendFromMinutes && this.#progress > 1 / 3 && !this.#sparesSurvivor)
+        await this.#fillSurvivor()
       // An overflow raises the peak size of the heap and the data folder, which the second half would take for a leak.
-      if (planned.kind === 'overflowing-partition' && this.#isSecondHalf && this.options.kinds.length > 1)
+      if (planned.kind === 'overflowing-partition' && this.#progress > 0.5 && this.options.kinds.length > 1)
         continue
       const nextMs = Date.now() + faultEveryMs
       if (Date.now() + planned.forMs + restMs < this.#endMs) await this.#inject(planned)
@@ -120,6 +126,18 @@ export class Rehearsal {
       await this.#operate(() => this.#operator.doChore())
       await this.#pause(Math.max(restMs / 2, nextMs - Date.now()))
     }
+  }
+
+  /** A process keeps the memory of its largest share of the clients. A later, larger share would look like a leak. */
+  async #fillSurvivor(): Promise<void> {
+    this.#sparesSurvivor = true
+    await this.#inject(
+      { kind: 'restart-haproxy', forMs: 1_000, target: 0, cutsClients: false },
+      `restart-haproxy towards ${this.#survivor.name}`,
+      restartHaproxyTowards(this.#survivor),
+    )
+    await pause(faultEveryMs)
+    await balanceAgain(this.#deployment)
   }
 
   async #takeScreenshots(folder: string): Promise<void> {
@@ -139,7 +157,7 @@ export class Rehearsal {
         { kind: 'drain', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
         'upgrade',
       )
-      await pause(restMs)
+      await pause(restMs + scryptMs * this.options.devices)
     }
     await this.#inject(
       { kind: 'restart-clock', forMs: 0, target: 0, cutsClients: false },
@@ -147,17 +165,21 @@ export class Rehearsal {
     )
     this.#operator.hasOldServers = false
     await this.#operate(() => this.#operator.run('level', String(newestLevel)))
+    await this.#operate(() => this.#operator.declarePasswordsRandom(this.options.devices))
     await pause(restMs)
   }
 
-  async #inject(planned: PlannedFault, name: string = planned.kind): Promise<void> {
+  async #inject(
+    planned: PlannedFault,
+    name: string = planned.kind,
+    fault: Fault = faults[planned.kind],
+  ): Promise<void> {
     const [deployment, operator] = [this.#deployment, this.#operator]
     const { servers } = deployment.site
     const { kind, target, forMs, cutsClients } = planned
-    const fault = faults[kind]
     const root = await deployment.jwp.untilOneTree()
     let host = target === 'root' ? root : servers[target]!
-    const isSpared = fault.restarts === true && name === kind && this.#isSecondHalf
+    const isSpared = fault.restarts === true && this.#sparesSurvivor
     if (isSpared && host === this.#survivor) host = servers[(servers.indexOf(host) + 1) % servers.length]!
     const struck = fault.strikes === undefined ? [host] : fault.strikes === 'all servers' ? servers : []
     const clients = (await this.#operate(() => operator.clientsAt(struck))) ?? []

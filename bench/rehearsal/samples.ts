@@ -41,6 +41,9 @@ export class Sampler {
   }
 }
 
+/** In a shorter run, the history and the heap are still filling in the second half. */
+export const trendFromMinutes = 30
+
 export interface Trend {
   readonly server: string
   readonly column: Column
