@@ -44,6 +44,19 @@ test('after a gap, retained messages that the server lacks are reported as remov
   t.deepEqual(removals(bench), ['a unknown'])
 })
 
+test('many gaps at once refetch the retained messages once, and a gap after the answer does so again', (t) => {
+  const bench = watching(['a'])
+  const refetchesAfterGaps = (from: number, to: number) => {
+    for (let index = from; index <= to; index++)
+      bench.say({ command: 'GAP', from: index, to: index, missed: 1, lineage: [[epoch, index]] })
+    return lines(bench).filter(({ command }) => command === 'SUBSCRIBE')
+  }
+  const refetches = refetchesAfterGaps(3, 200)
+  t.is(refetches.length, 1)
+  bench.say({ command: 'SUBSCRIBED', id: refetches[0]!.id, filters: ['#'], replay: true, epoch, index: 200 })
+  t.is(refetchesAfterGaps(201, 400).length, 1)
+})
+
 test('a retained message that was truncated in a partition merge is not reported as removed while it may be appended again', (t) => {
   const bench = watching(['a', 'b'])
   failOver(bench, at(2))

@@ -75,10 +75,11 @@ export class Openings {
    * @param known messages that it does not need again
    */
   refresh(subscription: number, filters: readonly string[], known?: Iterable<MessageId>): void {
-    for (const waiting of this.#unasked) {
-      if (waiting.refreshes !== subscription) continue
+    for (const waiting of this.#refreshes) {
+      if (waiting.refreshes !== subscription || this.#answered.includes(waiting)) continue
+      // Its answer follows every gap that has arrived, and a merge can bring hundreds of gaps at once.
       if (waiting.isPartial !== true) return
-      this.remove(waiting.subscription)
+      if (this.#unasked.has(waiting)) this.remove(waiting.subscription)
     }
     const request = { subscription: this.#nextRefresh++, filters, durable: false, from: undefined }
     this.add({ ...request, refreshes: subscription }, false)
