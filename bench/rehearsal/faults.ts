@@ -1,9 +1,10 @@
 /** Injects one planned fault into the reference deployment, and ends it. */
 import type { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'
-import { shippedProxyFile, startHaproxy, startNginx } from '#support/reference/proxies.js'
+import { startHaproxy, startNginx } from '#support/reference/proxies.js'
 import { pause } from '../processes.js'
 import type { Operator } from './operator.js'
+import { startSteeredHaproxy } from './steering.js'
 import type { FaultKind, PlannedFault } from './schedule.js'
 
 export interface Strike extends Pick<PlannedFault, 'forMs' | 'cutsClients'> {
@@ -64,25 +65,9 @@ const restartProxy = (name: string, start: (host: Host) => Promise<void>): Fault
   ),
 })
 
-const haproxyAdminPort = 9_999
-
-/** Restarts HAProxy so that all its clients reconnect to one server. `balanceAgain` ends that preference. */
+/** Restarts HAProxy so that all its clients reconnect to one server. */
 export const restartHaproxyTowards = (server: Host): Fault =>
-  restartProxy('haproxy', (proxy) =>
-    startHaproxy(
-      proxy,
-      shippedProxyFile('haproxy.cfg')
-        .replace(/^global$/m, `$&\n  stats socket 127.0.0.1:${haproxyAdminPort} level admin`)
-        .replace(new RegExp(`^ *server (?!${server.name} ).*`, 'gm'), '$& weight 0'),
-    ),
-  )
-
-export async function balanceAgain({ site }: JwpDeployment): Promise<void> {
-  const commands = site.servers.map(({ name }) => `set weight jwp/${name} 1`).join(';')
-  const script = `exec 3<>/dev/tcp/127.0.0.1/${haproxyAdminPort}; echo '${commands}' >&3; cat <&3`
-  const answer = (await site.proxy.run(['bash', '-c', script])).trim()
-  if (answer !== '') throw new Error(`HAProxy did not change the weights: ${answer}`)
-}
+  restartProxy('haproxy', (proxy) => startSteeredHaproxy(proxy, [server]))
 
 /** A full disk stops the server, and perhaps the clock. This starts them again, as systemd would. */
 async function freeDisk({ deployment, host }: Strike): Promise<void> {

@@ -10,12 +10,13 @@ import { buildOf, releases } from '#support/releases.js'
 import type { InjectedFault } from '#support/rehearsal/observations.js'
 import { pause } from '../processes.js'
 import { Clients } from './clients.js'
-import { balanceAgain, faults, restartHaproxyTowards, type Fault } from './faults.js'
+import { faults, restartHaproxyTowards, type Fault } from './faults.js'
 import { Operator } from './operator.js'
 import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './record.js'
 import { trendFromMinutes, Sampler, type Sample } from './samples.js'
 import { takeScreenshots } from './screenshots.js'
 import { drawFaults, type PlannedFault } from './schedule.js'
+import { startSteeredHaproxy, steer } from './steering.js'
 
 const retentionMs = 30_000
 /** The log has room for the fleet's reconnections and its traffic during a `long-partition`. */
@@ -40,6 +41,7 @@ export class Rehearsal {
   #machine: MachineWatch | undefined
   #startMs = 0
   #sparesSurvivor = false
+  #upgradeOrder: readonly Host[] = []
 
   constructor(
     private readonly options: RehearsalOptions,
@@ -66,6 +68,7 @@ export class Rehearsal {
       jwp.program = this.options.upgrades ? (await buildOf(releases.at(-1)!)).jwp : current
       this.#operator.hasOldServers = this.options.upgrades
       await this.#deployment.start()
+      if (this.options.upgrades) await this.#planUpgrade()
       await this.#operator.setUp(this.options.devices)
       await this.#clients.connect()
       this.#machine = new MachineWatch(() =>
@@ -137,7 +140,7 @@ export class Rehearsal {
       restartHaproxyTowards(this.#survivor),
     )
     await pause(faultEveryMs)
-    await balanceAgain(this.#deployment)
+    await steer(this.#deployment, this.#deployment.site.servers)
   }
 
   async #takeScreenshots(folder: string): Promise<void> {
@@ -148,16 +151,25 @@ export class Rehearsal {
     await pause(restMs)
   }
 
-  /** The steps of the upgrade guide. */
-  async #upgrade(): Promise<void> {
+  /** The first server to be upgraded gets no devices before that. It stands for the one that the upgrade guide adds. */
+  async #planUpgrade(): Promise<void> {
     const { site, jwp } = this.#deployment
     const root = await jwp.untilOneTree()
-    for (const host of [...site.servers.filter((other) => other !== root), root]) {
+    this.#upgradeOrder = [...site.servers.filter((other) => other !== root), root]
+    await site.proxy.programs.get('haproxy')!.crash()
+    await startSteeredHaproxy(site.proxy, this.#upgradeOrder.slice(1))
+  }
+
+  /** The steps of the upgrade guide. */
+  async #upgrade(): Promise<void> {
+    const { site } = this.#deployment
+    for (const [k, host] of this.#upgradeOrder.entries()) {
       await this.#inject(
         { kind: 'drain', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
         'upgrade',
       )
-      await pause(restMs + scryptMs * this.options.devices)
+      await steer(this.#deployment, this.#upgradeOrder.slice(0, k + 1))
+      await pause(restMs + (k === 0 ? 0 : scryptMs * this.options.devices))
     }
     await this.#inject(
       { kind: 'restart-clock', forMs: 0, target: 0, cutsClients: false },
