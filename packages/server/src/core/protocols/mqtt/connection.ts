@@ -13,6 +13,7 @@ import type { ConnectionMemory } from './connection-memory.js'
 import type { DropLog } from './drop-log.js'
 import { Fifo } from './fifo.js'
 import { InputBacklog } from './input-backlog.js'
+import { isRequest } from './is-request.js'
 import type { MqttNeeds } from './needs.js'
 import {
   reasons,
@@ -26,7 +27,6 @@ import { causeOfRejection, classify, mayRetryConnect, reasonFor, type Rejection 
 import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
-import { isRequest } from './stale-input.js'
 import type { Statistics } from './statistics.js'
 import { SessionOwnership } from './session-ownership.js'
 import { appended } from '../../base/appended.js'

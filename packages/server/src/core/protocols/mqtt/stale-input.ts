@@ -7,6 +7,7 @@
 import { bytesOf } from './connection-memory.js'
 import type { Connection } from './connection.js'
 import type { DropLog } from './drop-log.js'
+import { isRequest } from './is-request.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket } from './packets.js'
 
@@ -143,6 +144,3 @@ export class StaleInput {
 }
 
 const isDisconnect = ({ type }: ClientPacket): boolean => type === 'disconnect'
-
-/** Whether the server must handle this packet even if its client has not waited for CONNACK. */
-export const isRequest = ({ type }: ClientPacket): boolean => type === 'publish' || type.endsWith('subscribe')

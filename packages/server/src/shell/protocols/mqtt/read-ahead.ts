@@ -5,7 +5,7 @@
 import type { LineConnection } from '@jwp/lines'
 import type { mqtt } from '@jwp/server/core'
 import { Fifo } from '../../../core/protocols/mqtt/fifo.js'
-import { isRequest } from '../../../core/protocols/mqtt/stale-input.js'
+import { isRequest } from '../../../core/protocols/mqtt/is-request.js'
 import type { Decoder } from './decoder.js'
 
 /** Reading ahead starts after a pause of this length, well within the shortest keep-alive of one second. */
