@@ -8,6 +8,8 @@ import { freePort } from '@jwp/transport'
 
 export class DelayRelay {
   readonly port: number
+  /** How long a new connection waits to be passed on, as in the accept queue of a busy server. */
+  queueMs = 0
   readonly #oneWayMs: number
   readonly #targetPort: number
   readonly #sockets = new Set<Socket>()
@@ -55,6 +57,9 @@ export class DelayRelay {
     const far = connect({ host: '127.0.0.1', port: this.#targetPort, noDelay: true, allowHalfOpen: true })
     this.#carry(near, far)
     this.#carry(far, near)
+    if (this.queueMs === 0) return
+    near.pause()
+    setTimeout(() => near.resume(), this.queueMs)
   }
 
   #carry(from: Socket, to: Socket): void {

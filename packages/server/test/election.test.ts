@@ -59,6 +59,12 @@ const queued = (ageMs: number, isConnected = true): ElectionFacts => {
   return facts({}, { candidates, wasHeir: false, pathKeys: [], heirKeys: [], ageMs })
 }
 
+/** The same for an heir's connection to h. A root that has shut down is not polled. */
+const queuedAtHeir = (ageMs: number, root?: PollAnswer): ElectionFacts => {
+  const heir = { ...candidate('h', { is: 'dialling' }), isConnected: true }
+  return facts({}, { candidates: root === undefined ? [heir] : [candidate('r', root), heir], ageMs })
+}
+
 const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[] = [
   [
     'a successor of the root takes over at once if all other successors are dead or rank lower',
@@ -127,6 +133,14 @@ const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[]
   [
     'a restarted server waits one grace period for a host that does not answer',
     queued(2_001, false),
+    'take-over',
+  ],
+  ["after the root's crash, an heir waits for a queued connection", queuedAtHeir(5_999, gone), 'wait'],
+  ["after the root's shutdown, an heir waits for a queued connection", queuedAtHeir(5_999), 'wait'],
+  ['an heir waits three grace periods for a queued connection', queuedAtHeir(6_001, gone), 'take-over'],
+  [
+    'an heir whose root is silent too waits one grace period',
+    queuedAtHeir(2_001, { is: 'dialling' }),
     'take-over',
   ],
   [

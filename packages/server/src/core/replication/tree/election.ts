@@ -59,12 +59,13 @@ export function judgePoll(facts: ElectionFacts): Verdict {
 
   if (facts.isExpectedElsewhere) return { is: 'wait', why: 'the server to join (-rp) accepts connections' }
 
-  // A server that has lost no parent, as after a restart, also waits for one whose host has accepted the connection. It
-  // is probably busy with the clients that the restart has sent there. An empty server waits longer anyway.
+  // If this server has restarted, or its parent has ended, their clients are reconnecting to the others. A server whose
+  // host has accepted the connection is then probably just busy. An empty server waits longer anyway.
+  const isParentSilent = candidates.some(({ key, answer }) => key === pathKeys[0] && !isResolved(answer.is))
   const isQueued = ({ isConnected, answer }: Candidate): boolean =>
-    pathKeys.length === 0 && freshAloneMs === 0 && isConnected && answer.is === 'dialling'
+    !isParentSilent && freshAloneMs === 0 && isConnected && answer.is === 'dialling'
   const othersBlock = candidates.some(
-    (candidate) => (!pathKeys.includes(candidate.key) && blocksTakeover(candidate)) || isQueued(candidate),
+    (candidate) => isQueued(candidate) || (!pathKeys.includes(candidate.key) && blocksTakeover(candidate)),
   )
   const waitMs = graceMs * (othersBlock ? 3 : 1) + freshAloneMs
   if (ageMs > waitMs) return { is: 'take-over', picture: `all ${fingerprintOf(candidates)}`, allGone }
