@@ -94,3 +94,10 @@ test('three servers behind nginx serve HTTP, SSE, WebSocket and TCP over TLS, to
   )
   await run('node page.mjs', 'LOGIN_SUCCESS')
 })
+
+test("nginx outwaits a server's pings and its login queue, but ends a dead host's event streams soon", (t) => {
+  for (const text of [section, readPage('deploy/proxy/nginx.conf')]) {
+    const seconds = Number(/proxy_read_timeout (\d+)s;/.exec(text)?.[1])
+    t.true(seconds > 60 && seconds <= 90, String(seconds))
+  }
+})
