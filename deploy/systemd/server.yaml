@@ -1,4 +1,4 @@
-# /etc/jwp/server.yaml. Check it with: jwp config check /etc/jwp/server.yaml
+# /etc/jwp/server.yaml. Check it as root with: (set -a; . /etc/jwp/server.env; jwp config check /etc/jwp/server.yaml)
 # Secrets belong in /etc/jwp/server.env, which only root can read.
 lp: 3781
 # The only line that differs between the machines.

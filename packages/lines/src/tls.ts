@@ -22,7 +22,7 @@ export interface DialTls {
 }
 
 export interface ClientTls {
-  /** The CA of the servers' certificates (default: the system's CAs). */
+  /** The CA of the servers' certificates (default: Node's default CAs). */
   readonly ca?: Pem | undefined
   /** A client certificate to log in with, followed by any intermediate CAs. Needs `key`. */
   readonly cert?: Pem | undefined

@@ -56,12 +56,12 @@ export const loginOptions = defineOptions({
   tls: {
     flag: 'tls',
     kind: toggle,
-    help: "Connect with TLS, trusting the system's CAs",
+    help: "Connect with TLS, trusting Node's default CAs",
   },
   tlsCaFile: {
     flag: 'tls-ca',
     kind: text('<file>'),
-    otherwise: "the system's CAs, with --tls",
+    otherwise: "Node's default CAs, with --tls",
     help: 'Connect with TLS, trusting this CA certificate (PEM)',
   },
   tlsCertFile: {

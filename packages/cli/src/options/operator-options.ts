@@ -35,7 +35,7 @@ export const operatorOptions = defineOptions({
 const { cert, key, ca } = tlsOptions
 
 export const operatorTlsOptions = defineOptions({
-  isOn: { flag: 'tls', kind: toggle, group: ca.group, help: "Connect with TLS, trusting the system's CAs" },
+  isOn: { flag: 'tls', kind: toggle, group: ca.group, help: "Connect with TLS, trusting Node's default CAs" },
   ca: { ...ca, needs: [], help: 'Connect with TLS, trusting this CA certificate (PEM)' },
   cert: {
     ...cert,

@@ -60,7 +60,8 @@ export class LiveConfiguration {
     // Warn only after the loop above has reopened the log file, or the warning would go to the rotated file.
     if (fileError !== undefined) log.warn(`SIGHUP: the configuration not reloaded: ${fileError}`)
     if (changes.pending.length > 0) log.warn(`SIGHUP: restart to apply ${changes.pending.join(', ')}`)
-    log.note(`SIGHUP: ${renewed.length === 0 ? 'nothing changed' : `reloaded ${renewed.join(', ')}`}`)
+    const unchanged = `nothing changed${changes.pending.length > 0 ? ' that applies without a restart' : ''}`
+    log.note(`SIGHUP: ${renewed.length === 0 ? unchanged : `reloaded ${renewed.join(', ')}`}`)
   }
 
   /** Adopts every change that needs no restart, or none. @throws Error if the file is invalid */

@@ -42,7 +42,7 @@ export interface ConnectOptions {
   readonly maxBufferedBytes?: number | undefined
   /**
    * Enables TLS (default: off). A server's certificate must name its host and be signed by `ca` (PEM), or with `{}` by
-   * one of the system's CAs. With `cert` and `key`, in Node, the client logs in under the certificate's common name.
+   * one of Node's default CAs. With `cert` and `key`, in Node, the client logs in under the certificate's common name.
    * A function is called before each connection attempt, so it can supply a renewed certificate. If a later call fails,
    * the last result is used, with a `'warning'` event.
    */

@@ -38,7 +38,7 @@ export const clockOptions = defineOptions({
     flag: 'ms',
     singleDash: true,
     kind: secretText('<secret>'),
-    otherwise: 'only servers on this host or with a TLS certificate can',
+    otherwise: 'none, so a server must be on this host or have a TLS certificate',
     env: 'JWP_SECRET',
     file: 'secret-file',
     help: "A server's secret, with which it can create the record of a strict cluster from another host",
