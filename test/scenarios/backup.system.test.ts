@@ -29,6 +29,13 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
     t.teardown(() => connection.close({ now: true }))
     return connection
   }
+  const eventsAt = async (letter: string, until: RegExp, lastEventId = ''): Promise<string> => {
+    const query = new URLSearchParams({ subscribe: 'lamp', lastEventId }).toString().replaceAll('+', '%20')
+    const { body } = await fetch(`http://localhost:${cluster.server(letter).port}/events?${query}`)
+    let text = ''
+    for await (const part of body!.pipeThrough(new TextDecoderStream())) if (until.test((text += part))) break
+    return text
+  }
   const phone = { ...account, device: 'phone' }
   await register({ servers, ...account })
   const before = await open(phone)
@@ -51,6 +58,8 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
   const seen = once(writer, 'broadcast')
   await writer.send({ text: 'too late, too' })
   await seen
+  await writer.send({ is: 'off' }, { topic: 'lamp', retain: true })
+  const lastId = (await eventsAt('a', /"off"[^]*id: \d+ .*\n/)).match(/(?<=^id: ).*/gm)!.at(-1)!
   await cluster.killEverything()
   rmSync(clockFile)
   await cluster.startClock()
@@ -77,6 +86,8 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
     t.deepEqual([activity['is'], past], ['on', 'retained'])
     break
   }
+  // The second id is from a term that began after the backup.
+  for (const id of [lastId, '99 2.later#1']) t.regex(await eventsAt('r', /"on"/, id), /^event: gap\n/)
   t.regex(await jwp('access', 'list', '-rp', String(cluster.server('r').port)), /deny publish secret\/#/)
 
   const { argv } = cluster.server('a')

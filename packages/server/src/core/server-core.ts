@@ -1,6 +1,7 @@
 /** A server without I/O. It only dispatches each input to its component. */
 import {
   epochNumber,
+  isRestoredTerm,
   type AuditRow,
   type EntryRun,
   type Epoch,
@@ -145,6 +146,13 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   lineageTo({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): Lineage {
     const { log } = this.#components
     return log.lineageUpTo(log.lastOf(epoch, index) ?? 0)
+  }
+
+  /** @internal Whether a restore from a backup may be the reason why our log lacks this position. */
+  wasRestoredWithout({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
+    const { log } = this.#components
+    const common = log.lastOf(epoch, index) ?? 0
+    return common < index && log.lineage.some(([term, last]) => last > common && isRestoredTerm(term))
   }
 
   /**

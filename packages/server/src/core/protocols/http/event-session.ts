@@ -29,6 +29,8 @@ export interface EventRequest {
   /** The log position from `Last-Event-ID`, the log's terms up to that position, and a fresh session token. */
   readonly resume:
     { readonly cursor: EventCursor; readonly lineage: Lineage; readonly session: SessionToken } | undefined
+  /** The cluster has been restored from a backup that ends before the position in `resume`. */
+  readonly isRestored?: boolean
 }
 
 export interface EventSessionOutput {
@@ -46,6 +48,14 @@ export interface EventSessionOutput {
  */
 const maxPublishers = 1_024
 const nothingSent = { replayedUpTo: 0, retainedUpTo: 0 }
+
+/** Resumes at the last position that this log shares with the subscriber, and sends all retained messages again. */
+function rewound(request: EventRequest): EventRequest {
+  const { filters, resume } = request
+  const [epoch, index] = resume?.lineage.at(-1) ?? [noEpoch, 0]
+  const pending = filters.length > 0 ? { replayedUpTo: index, retainedUpTo: 0 } : undefined
+  return { ...request, resume: resume && { ...resume, cursor: { epoch, index, pending } } }
+}
 
 export class EventSession {
   #cursor: EventCursor
@@ -73,12 +83,18 @@ export class EventSession {
    */
   #written: LogPosition | undefined
 
+  /** The number of log entries that the subscriber had read, and that a restore has removed. */
+  readonly #removed: number
+  private readonly request: EventRequest
+
   constructor(
-    private readonly request: EventRequest,
+    request: EventRequest,
     private readonly output: EventSessionOutput,
   ) {
     const pending = request.filters.length > 0 ? nothingSent : undefined
-    this.#cursor = request.resume?.cursor ?? { epoch: noEpoch, index: 0, pending }
+    this.request = request.isRestored === true ? rewound(request) : request
+    this.#cursor = this.request.resume?.cursor ?? { epoch: noEpoch, index: 0, pending }
+    this.#removed = (request.resume?.cursor.index ?? 0) - this.#cursor.index
   }
 
   /** The stream begins with history or retained messages, which only SUBSCRIBE brings. */
@@ -164,6 +180,12 @@ export class EventSession {
   #open(): void {
     if (this.#isOpen) return
     this.#isOpen = true
+    const [{ index }, missed] = [this.#cursor, this.#removed]
+    // The gap precedes the new id, from which a reconnection would not be told of it.
+    if (missed > 0)
+      this.output.write(
+        sse.gap({ command: 'GAP', from: index + 1, to: index + missed, missed, lineage: [] }, this.#cursor),
+      )
     this.output.write(sse.open(this.#cursor))
   }
 

@@ -27,7 +27,7 @@ const catchUpPollMs = 20
 
 export interface EventStreamNeeds {
   readonly open: (connection: ClientConnection) => void
-  readonly core: () => Pick<ServerCore, 'lineageTo' | 'isBehind' | 'isStranded'>
+  readonly core: () => Pick<ServerCore, 'lineageTo' | 'isBehind' | 'isStranded' | 'wasRestoredWithout'>
 }
 
 export async function streamEvents(
@@ -58,7 +58,9 @@ export async function streamEvents(
     })
   const session = asSessionToken(randomBytes(16).toString('hex'))
   const resume = cursor && { cursor, lineage: needs.core().lineageTo(cursor), session }
-  serve(request, response, { credentials, filters, from, resume }, needs)
+  const wanted = { credentials, filters, from, resume }
+  const isRestored = cursor !== undefined && needs.core().wasRestoredWithout(cursor)
+  serve(request, response, { ...wanted, isRestored }, needs)
 }
 
 /**
