@@ -1,10 +1,12 @@
 /** Connects replication to the broker: its publishers, tables, listeners and projections. */
 import type { ServerStatus } from '@jwp/protocol'
 import type { ReplicationHost } from '../replication/host.js'
+import { GroupMerge } from './groups/group-merge.js'
 import { droppedTopics } from './history/gaps/dropped-topics.js'
 import { SubscriptionMerge } from './mqtt-sessions/subscription-merge.js'
 import { PeerMessages } from './peer-messages.js'
 import { Shutdown } from './placement/shutdown.js'
+import { DurableMerge } from './presence/durable-merge.js'
 import { Conditions } from './retention/conditions.js'
 import { RetainedMerge } from './retention/retained-merge.js'
 import { roomResets } from './rooms/room-resets.js'
@@ -74,6 +76,8 @@ function projectionsOf(broker: BrokerComponents): ReplicationHost['projections']
     broker.sessions,
     broker.publisherOwners,
     new SubscriptionMerge(broker),
+    new DurableMerge(broker),
+    new GroupMerge(broker),
     broker.persistent,
     broker.groups,
     broker.amendments,

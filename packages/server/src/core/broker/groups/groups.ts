@@ -1,7 +1,7 @@
 /**
  * The replicated table of consumer groups: each group's cursor, members and leased jobs. It knows jobs only by their
- * log indexes. When a snapshot replaces the table, local changes are discarded, and members that the snapshot lacks
- * join again.
+ * log indexes. When a snapshot replaces the table, local changes are discarded. Members that the snapshot lacks join
+ * again, and `group-merge.ts` restores the groups that have none.
  */
 import {
   consumeLimits,

@@ -135,6 +135,15 @@ export class PresenceTracker implements LogProjection, SessionListener {
     )
   }
 
+  /** Publishes entries for a device that has no row, between a login that creates the row and its logout. */
+  whileLoggedIn(recipient: string, publish: () => void): void {
+    const { ownEntries } = this.needs
+    const connection = ++this.#count
+    ownEntries.publishJson('login', { connections: [[connection, recipient]] } satisfies LoginBody)
+    publish()
+    ownEntries.publishJson('logout', { connection, at: this.#positionAt(0) } satisfies LogoutBody)
+  }
+
   /** @param whenLogged called once the logout is applied */
   leave(client: ClientId, departure: Departure = {}, whenLogged?: () => void): void {
     const local = this.#locals.get(client)
