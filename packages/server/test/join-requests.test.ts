@@ -63,6 +63,7 @@ class Fixture extends ComponentFixture {
       ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
       ...{ position: this.position, log: this.log, links: this.links, children: this.children },
       ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },
+      unreachable: { yieldsTo: () => false },
       otherClusters: new ForeignServers(),
       ...{ supportedLevels: this.supportedLevels, clusterLevel: this.clusterLevel },
       topology: { pathBelow: () => [{ id: this.self.id, address: this.self.address }], heirs: () => [] },

@@ -20,6 +20,7 @@ class Fixture extends ComponentFixture {
     partial({
       ...{ log: this.log, queue: this.queue, outbox: this.outbox, commit: this.commit },
       promotedTerm: () => undefined,
+      beforeUndo: () => undefined,
       followers: { truncateTo: (end: number) => void this.calls.push(`log ends at ${end}`) },
       projections: {
         truncateTo: (end: number, cut: readonly LogRun[]) =>

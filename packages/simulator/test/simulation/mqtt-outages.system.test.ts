@@ -173,6 +173,31 @@ for (const [count, side] of [
     t.is(whyNotConverged(world), undefined)
   })
 
+const bothRestart = [crash(7_000, 's0'), crash(7_000, 's1'), restart(7_200), restart(7_250)]
+const staleFirst = [cut(4_000), crash(5_000, 's0'), crash(5_000, 's1'), restart(14_000), restart(14_050)]
+for (const [what, faults] of [
+  [
+    'one by one in a cut',
+    [cut(12_000), crash(7_000, 's0'), restart(7_200), crash(8_000, 's1'), restart(8_200)],
+  ],
+  ['together in a cut', [cut(12_000), ...bothRestart]],
+  ['when a stale server has run alone', staleFirst],
+] as const)
+  test(`a majority whose log has overflowed keeps its backlogs if it restarts ${what}`, (t) => {
+    const { named, got, sent, world } = run(
+      [
+        reader('offline', 'data/#'),
+        writer('near', healthy, 'data/near', 50),
+        writer('far', ['s2'], 'far/away', 15),
+      ],
+      [...faults, away('offline', 1_900, 18_000), away('near', 4_800, 15_000)],
+      { limits: { retentionBytes: 12_000 }, harmMs: 20_000 },
+    )
+    t.deepEqual(named('offline').lostSessions, [])
+    t.deepEqual(distinct(got('offline')), distinct(sent('near')))
+    t.is(whyNotConverged(world), undefined)
+  })
+
 /** s2 gets a snapshot, and the others freeze for 9 s before it has copied their history. */
 function runInterruptedCopy() {
   const clients = [

@@ -5,6 +5,7 @@ import { accountsTable } from './accounts/amendments.js'
 import { auditTable } from './accounts/audit-trail.js'
 import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
+import { revocationsIn, type RevocationsNeeds } from './acl/revocations.js'
 import { groupsTable } from './groups/group-rows.js'
 import { sessionsTable } from './mqtt-sessions/session-rows.js'
 import type { OldestBacklog } from './durable/backlog.js'
@@ -58,7 +59,7 @@ export type BrokerTablesNeeds = Republish &
 export class BrokerTables {
   readonly #all: readonly TableProjection[]
 
-  constructor(private readonly needs: BrokerTablesNeeds) {
+  constructor(private readonly needs: BrokerTablesNeeds & RevocationsNeeds) {
     this.#all = projections.map(([name]) => needs[name])
   }
 
@@ -101,6 +102,10 @@ export class BrokerTables {
     return () => {
       for (const merge of merges) merge?.()
     }
+  }
+
+  revocations(): ReturnType<typeof revocationsIn> {
+    return revocationsIn(this.needs)
   }
 
   droppableUpTo(): LogIndex {

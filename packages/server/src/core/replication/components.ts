@@ -18,6 +18,7 @@ import { OutboundQueue } from './log/outbound-queue.js'
 import { OwnEntries } from './log/own-entries.js'
 import { Quarantine } from './log/quarantine.js'
 import { Retention } from './log/retention.js'
+import { RevocationsFirst } from './log/revocations-first.js'
 import { Sequencer } from './log/sequencer.js'
 import { SessionExpiry } from './log/session-expiry.js'
 import { SnapshotInstall } from './log/snapshot-install.js'
@@ -80,6 +81,7 @@ export type Later = () => {
   readonly strict: StrictMode | undefined
   readonly topology: Topology
   readonly uplink: Uplink
+  readonly revocations: RevocationsFirst
   readonly downlink: Downlink
   readonly snapshotInstall: SnapshotInstall
   readonly membership: Membership
@@ -143,7 +145,7 @@ export function createState(
     role,
     children,
     deadpool,
-    onChanged: () => later().membership.changed(),
+    onChanged: (isLoss) => later().membership.changed(isLoss),
   })
   const demand = new StabilityDemand()
   const tree = { role, terms, links, children, deadpool, timers, retry, origins, lostServers, treeListeners }
@@ -247,10 +249,14 @@ export function createStrictMode(
  * Creates the components that sequence and truncate log entries, expire idle publishers, and announce the root's
  * successors.
  */
-export function createSequencing(parts: CommonParts, { inSync }: PeerTracking) {
+export function createSequencing(parts: CommonParts, { inSync }: PeerTracking, later: Later) {
   const { strict } = parts
   const topology = new Topology({ ...parts, ownHeirs: () => inSync.heirs() })
-  const truncation = new Truncation({ ...parts, promotedTerm: () => strict?.arbiter.record?.promotedTerm })
+  const truncation = new Truncation({
+    ...parts,
+    promotedTerm: () => strict?.arbiter.record?.promotedTerm,
+    beforeUndo: () => later().revocations.remember(),
+  })
   const levelGate = new LevelGate(parts)
   const restoration = new NumberRestoration(parts)
   const expiry = new SessionExpiry({ ...parts, levelGate, restoration })
@@ -276,7 +282,14 @@ export function createLogTransfer(
     isSnapshotDue: () => snapshotInstall.isWaiting,
     resend: () => uplink.parentFound(),
   })
-  const uplink = new Uplink({ ...parts, sequencer, receipts, levelGuard, quarantine })
+  const revocations: RevocationsFirst = new RevocationsFirst({
+    ...parts,
+    quarantine,
+    isSnapshotDue: () => snapshotInstall.isWaiting,
+    publishFirst: (runs) => uplink.publishFirst(runs),
+  })
+  const isHeldBack = (): boolean => quarantine.isOn || revocations.isWaiting
+  const uplink = new Uplink({ ...parts, sequencer, receipts, levelGuard, isHeldBack })
   const downlink = new Downlink({ ...parts, receipts, inSync, levelGuard })
   const intake: LogIntake = new LogIntake({
     ...parts,
@@ -299,6 +312,7 @@ export function createLogTransfer(
     levelGuard,
     levelChanges,
     quarantine,
+    revocations,
     uplink,
     downlink,
     intake,
@@ -365,7 +379,7 @@ export function createJoining(
   parts: CommonParts,
   { position, otherClusters, inSync }: PeerTracking,
   { topology, truncation }: Sequencing,
-  { downlink, snapshotInstall, quarantine }: LogTransfer,
+  { downlink, snapshotInstall, quarantine, unreachable }: LogTransfer,
   { membership, diskWatch }: Lifecycle,
   { search, merging }: Discovery,
 ) {
@@ -374,6 +388,7 @@ export function createJoining(
     position,
     topology,
     merging,
+    unreachable,
     otherClusters,
     logEnd: () => downlink.end,
     moveTo: (address, why) => attachment.moveTo(address, why),

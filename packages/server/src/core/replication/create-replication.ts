@@ -37,7 +37,7 @@ export function createReplication(
   const strict = createStrictMode(state, durability, peerTracking, later)
   const parts = { ...state, ...durability, strict }
 
-  const sequencing = createSequencing(parts, peerTracking)
+  const sequencing = createSequencing(parts, peerTracking, later)
   const logTransfer = createLogTransfer(parts, peerTracking, sequencing, later)
   const lifecycle = createLifecycle(parts, peerTracking, sequencing, logTransfer)
   const discovery = createDiscovery(parts, peerTracking, logTransfer, later)
@@ -115,6 +115,7 @@ const treeListenersOf = (components: Components): TreeListener[] => [
   components.aloneCheck,
   components.snapshotInstall,
   components.truncation,
+  components.revocations,
   components.expiry,
   ...components.host.treeListeners.beforeLog,
   components.intake,
@@ -150,6 +151,7 @@ const timedOf = (components: Components) => [
   components.merging,
   components.joinRequests,
   components.quarantine,
+  components.revocations,
   components.sequencer,
   components.receipts,
   components.persistence,
@@ -175,6 +177,7 @@ const timedByTrafficOf = (components: Components) => [
   components.diskWatch,
   components.membership,
   components.quarantine,
+  components.revocations,
 ]
 
 const ifStrict = ({ strict }: Components) => (strict === undefined ? [] : [strict])

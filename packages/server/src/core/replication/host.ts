@@ -20,6 +20,9 @@ import type { TableChanges, Tables } from './storage/store-change.js'
 import type { LinkOwner } from './tree/link-owner.js'
 import type { TreeListener } from './tree/tree-listener.js'
 
+/** Returns the entries that would restore those of some recorded revocations that the tables no longer have. */
+export type MissingRevocations = () => Pick<PendingEntry, 'body' | 'kind'>[]
+
 /**
  * Entries up to `oldUpTo` are older than `--retention-age`, and those up to `oldInBacklogUpTo` are older than
  * `--backlog-age`.
@@ -73,6 +76,8 @@ export interface ReplicationHost {
      * snapshot lacks.
      */
     beforeSnapshot(): () => void
+    /** Records which rights are revoked now. Undefined if none is. */
+    revocations(): MissingRevocations | undefined
     /**
      * The oldest backlog that the log should keep beyond its retention: the user or device `recipient` still needs the
      * entries after `from`. `from` is Infinity if there is no such backlog.

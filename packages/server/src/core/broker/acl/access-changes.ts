@@ -9,8 +9,9 @@ import {
 } from '@jwp/protocol'
 import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
-import { forgottenPerEntry, isKnown, keptResets, type ForgetBody } from './forgotten-rules.js'
+import { forgottenPerEntry, keptResets, type ForgetBody } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
+import { copyOf, isMissingFrom } from './revocations.js'
 import { entryKindFor, storedKeyOf, type ShownRule } from '../common/stored-rules.js'
 import type { CommonParts } from '../common/parts.js'
 
@@ -33,21 +34,12 @@ export class AccessChanges {
    * our side of a partition would be lost silently if its log entry had already been compacted.
    */
   keep(before: readonly AccessRow[]): void {
-    if (!before.some((row) => this.#isMissing(row))) return
+    const isMissing = (row: AccessRow): boolean => isMissingFrom(this.needs.permissions, row)
+    if (!before.some(isMissing)) return
     // First apply the log entries that follow the snapshot, which may contain or supersede the changes that it lacks.
     this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
-      for (const row of before.filter((each) => this.#isMissing(each))) {
-        const { who, may, filter, hasPlaceholders, knows } = row
-        const by = 'a server that was cut off'
-        this.#publish({ who, may, filter, hasPlaceholders, verdict: verdictOf(row), knows, by })
-      }
+      for (const row of before.filter(isMissing)) this.#publish(copyOf(row))
     })
-  }
-
-  #isMissing(row: AccessRow): boolean {
-    const { permissions } = this.needs
-    const knows = [...(permissions.rowOf(row)?.knows ?? []), ...permissions.forgottenUpTo]
-    return row.heads.some((head) => !isKnown(head, knows))
   }
 
   /** @param request the shell's request id, repeated in the answer */

@@ -95,13 +95,19 @@ export class OwnEntries implements LogProjection {
    * since an entry under this server's own id could itself be stuck behind a gap.
    */
   skip(marks: readonly PublisherMark[], origin?: DroppedBranch | typeof restoring): void {
-    const { self, platform, random, publish } = this.needs
+    const { platform, publish } = this.needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
-      const publisher = asPublisherId(`${self.id}/${random.below(2 ** 31).toString(36)}`)
       const some = marks.slice(from, from + maxMarksPerEntry)
       const body = platform.encodeUtf8(JSON.stringify(origin === undefined ? some : [...some, origin]))
-      publish(EntryRun.of({ publisher, n: 1, kind: 'skip', body }))
+      publish(this.apart([{ kind: 'skip', body }])[0]!)
     }
+  }
+
+  /** Numbers these entries under a fresh publisher id, so that they need not wait for this server's earlier ones. */
+  apart(entries: readonly Pick<PendingEntry, 'body' | 'kind'>[]): EntryRun[] {
+    const { self, random } = this.needs
+    const publisher = asPublisherId(`${self.id}/${random.below(2 ** 31).toString(36)}`)
+    return entries.map((entry, k) => EntryRun.of({ publisher, n: k + 1, ...entry }))
   }
 
   /**

@@ -6,15 +6,8 @@
  * sequence number, which leaves no gap. The children are dropped first: each holds its own copies, and goes through its
  * own quarantine when it attaches again.
  */
-import {
-  asEpoch,
-  asPublisherId,
-  epochNumber,
-  EntryRun,
-  lineageEnd,
-  type Epoch,
-  type Lineage,
-} from '@jwp/protocol'
+import { asEpoch, asPublisherId, EntryRun, type Epoch, type Lineage } from '@jwp/protocol'
+import { hasCaughtUpWith } from './caught-up.js'
 import type { EntryScreen, ReplicationHost } from '../host.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { TreeParts } from '../parts.js'
@@ -121,12 +114,8 @@ export class Quarantine implements TreeListener {
 
   #hasCaughtUp(): boolean {
     if (this.#cluster === undefined || this.#awaited === undefined) return false
-    const { commit, log, isSnapshotDue, host } = this.needs
-    if (isSnapshotDue() || host.screening.isBusy || commit.applied === 0) return false
-    // Reaching a later term also counts as caught up. The root has then changed, and the new root's log may be shorter
-    // than the one that we set out to fetch.
-    const isLaterTerm = epochNumber(log.epochAt(commit.applied)!) > epochNumber(this.#awaited.at(-1)![0])
-    return isLaterTerm || commit.applied >= lineageEnd(this.#awaited)
+    const { isSnapshotDue, host } = this.needs
+    return !isSnapshotDue() && !host.screening.isBusy && hasCaughtUpWith(this.#awaited, this.needs)
   }
 
   #end(rules: Parameters<ReplicationHost['screening']['screen']>[1]): void {

@@ -9,6 +9,8 @@ import type { TreeParts } from '../parts.js'
 export interface TruncationNeeds extends TreeParts {
   /** Strict mode: the last term that began with an operator's promotion. */
   readonly promotedTerm: () => number | undefined
+  /** Called before entries are removed that have been applied. */
+  readonly beforeUndo: () => void
 }
 
 export class Truncation implements TreeListener {
@@ -23,6 +25,7 @@ export class Truncation implements TreeListener {
   truncateTo(end: LogIndex): EntryRun[] {
     const { log, commit, followers, projections, outbox } = this.needs
     if (end >= log.last) return []
+    if (end < commit.applied) this.needs.beforeUndo()
     const removed = log.truncateTo(end)
     if (removed.length === 0) return []
     const newEnd = log.last

@@ -4,7 +4,8 @@
  *
  * Only the root probes the servers outside its tree, so it decides for the whole tree.
  */
-import { sameEndpoint, type Address, type LogIndex } from '@jwp/protocol'
+import { sameEndpoint, type Address, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
+import { levelSeven } from '@jwp/protocol/internal'
 import type { TreeParts } from '../parts.js'
 import type { TreeListener } from '../tree/tree-listener.js'
 
@@ -32,6 +33,8 @@ export class UnreachableServers implements TreeListener {
   /** When this server started, if it resumed a stored log and has not had a parent since. */
   #resumedMs: number | undefined
   #hasStarted = false
+  /** Until then, this root has precedence because another has yielded to it. */
+  #seniorUntilMs = -Infinity
 
   constructor(private readonly needs: UnreachableServersNeeds) {}
 
@@ -44,9 +47,34 @@ export class UnreachableServers implements TreeListener {
    * the sessions that depend on them. So a majority whose log has overflowed wins, whatever the other log's length.
    */
   get mergeLength(): number {
-    const { children, commit, log } = this.needs
+    return this.needs.commit.rankedLength + (this.#hasPrecedence ? precedence : 0)
+  }
+
+  get #hasPrecedence(): boolean {
+    const { children, log, time } = this.needs
     const hasOverflowed = this.keepsLog && log.base > this.#keptAfter
-    return commit.rankedLength + (hasOverflowed && children.treeSize() > this.#absent ? precedence : 0)
+    return (hasOverflowed && children.treeSize() > this.#absent) || time.nowMs < this.#seniorUntilMs
+  }
+
+  /**
+   * Whether this root must refuse a join, so that it loses the merge instead. Restarted servers do not know that they
+   * have dropped entries which we lack, but their request shows it. A refused orphan first forms a tree with its peers.
+   */
+  yieldsTo({ base, lineage, root, size, speaks = 1 }: ServerMessageOf<'AUTHENTICATE'>): boolean {
+    const { children, log, options, role } = this.needs
+    // An earlier release would only repeat its request.
+    if (!role.isRoot || options.strict !== undefined || speaks < levelSeven || this.#hasPrecedence)
+      return false
+    const common = log.commonWith(lineage)
+    // Unrelated logs are ranked by their ages.
+    if (common === 0 || common >= base) return false
+    return size === children.treeSize() ? !root || common >= log.base : size > children.treeSize()
+  }
+
+  /** Another root has refused our request to merge, because it will join us. */
+  wasYieldedTo(): void {
+    const { log, time } = this.needs
+    if (log.base > 0) this.#seniorUntilMs = time.nowMs + mergeMs
   }
 
   /** The root's decision, as a field of the message SOME. */
@@ -67,6 +95,7 @@ export class UnreachableServers implements TreeListener {
   parentFound(): void {
     this.#hasStarted = true
     this.#resumedMs = undefined
+    this.#seniorUntilMs = -Infinity
   }
 
   /** Call before entries are dropped. */

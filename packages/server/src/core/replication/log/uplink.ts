@@ -31,7 +31,8 @@ export interface UplinkNeeds extends TreeParts {
   readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
   readonly sequencer: Pick<Sequencer, 'arrived'>
   readonly levelGuard: Pick<LevelGuard, 'parentCanRead'>
-  readonly quarantine: { readonly isOn: boolean }
+  /** Whether nothing may be sent to the parent until its log has been applied here. */
+  readonly isHeldBack: () => boolean
 }
 
 export class Uplink implements TreeListener {
@@ -70,6 +71,11 @@ export class Uplink implements TreeListener {
     if (log.has(publisher, n) || !queue.publishMessage(publisher, n, message)) return false
     this.needs.wallClock.published(publisher, n)
     return true
+  }
+
+  /** For a child: enqueues this server's entries, and sends them before all others that are still unsent. */
+  publishFirst(runs: readonly EntryRun[]): void {
+    this.#fresh = [...runs.flatMap((run) => this.needs.queue.add(run)), ...this.#fresh]
   }
 
   /** First step at the end of a turn: forwards what local clients published during it. */
@@ -162,7 +168,7 @@ export class Uplink implements TreeListener {
     const { role, links, host, demand, options, levelGuard } = this.needs
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
-    if (parent === undefined || this.#fresh.length === 0 || this.needs.quarantine.isOn) return
+    if (parent === undefined || this.#fresh.length === 0 || this.needs.isHeldBack()) return
     // While the parent's socket is blocked, leave the entries in the outbound queue, which is bounded. Sending would
     // put a second copy in the socket's buffer, which is not.
     if (links.get(parent)?.blockedSinceMs !== undefined) return

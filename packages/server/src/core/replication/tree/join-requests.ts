@@ -30,6 +30,7 @@ import { originOf } from './origins.js'
 import type { OwnPosition } from './position.js'
 import { settingMismatches } from './setting-mismatches.js'
 import type { Topology } from './topology.js'
+import type { UnreachableServers } from '../log/unreachable-servers.js'
 import type { TreeParts } from '../parts.js'
 import type { StrictMode } from '../strict/strict-mode.js'
 import { modeMismatch } from '../strict/mode-mismatch.js'
@@ -58,6 +59,7 @@ export interface JoinRequestsNeeds extends TreeParts {
   readonly topology: Pick<Topology, 'pathBelow' | 'heirs'>
   readonly otherClusters: Pick<ForeignServers, 'note'>
   readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge' | 'expectDefection'>
+  readonly unreachable: Pick<UnreachableServers, 'yieldsTo'>
   /** The highest log index that may be sent to children. */
   readonly logEnd: () => LogIndex
   /** Leaves the parent to join `address`. */
@@ -190,7 +192,8 @@ export class JoinRequests {
     if (isRestored) this.#refusePermanently(link, addressOf(message))
     else if (!decision.ok && decision.apart !== undefined) this.#deny(link, message, decision.apart)
     else if (!decision.ok) links.send(link, { type: 'REFUSE', ...decision.refusal })
-    else if (outranks(message, decision.rootLineage)) links.send(link, { type: 'REFUSE', why: 'senior' })
+    else if (outranks(message, decision.rootLineage) || this.needs.unreachable.yieldsTo(message))
+      links.send(link, { type: 'REFUSE', why: 'senior' })
     // A snapshot is about to replace our log, so a new child would have to start over twice.
     else if (isSnapshotDue() || this.#wouldRewind(message, decision.rootLineage))
       links.send(link, { type: 'REFUSE', why: 'busy' })

@@ -25,7 +25,7 @@ export interface LostServersNeeds extends Pick<Shared, 'options' | 'self' | 'tim
   readonly role: Pick<RoleKeeper, 'now'>
   readonly children: Pick<Children, 'sample' | 'subtreeOf'>
   readonly deadpool: Pick<Deadpool, 'members' | 'path'>
-  readonly onChanged: () => void
+  readonly onChanged: (isLoss: boolean) => void
 }
 
 export class LostServers implements TreeListener {
@@ -129,7 +129,7 @@ export class LostServers implements TreeListener {
       const kept = new Set(this.#current())
       for (const [name, each] of this.#states) if (!kept.has(each)) this.#states.delete(name)
     }
-    this.needs.onChanged()
+    this.needs.onChanged(state.state === 'lost')
   }
 
   /** The unexpired reports of whether servers are lost, newest first, in the same order at every server. */

@@ -76,8 +76,12 @@ export class Membership implements TreeListener {
     if (isAwaited) this.changed()
   }
 
-  /** Schedules a report. */
-  changed(): void {
+  /**
+   * Schedules a report.
+   * @param isUrgent skips the rate limit. The news of a lost server should arrive before its reconnecting clients do.
+   */
+  changed(isUrgent = false): void {
+    if (isUrgent) this.#lastReportMs = 0
     this.#isDue = true
   }
 

@@ -65,7 +65,7 @@ export interface MergingNeeds extends TreeParts {
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
   readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
-  readonly unreachable: Pick<UnreachableServers, 'mergeLength'>
+  readonly unreachable: Pick<UnreachableServers, 'mergeLength' | 'wasYieldedTo'>
   readonly question: Pick<JoinRequestBuilder, 'to'>
   /** Called when the root of the winning tree has accepted our merge request. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
@@ -206,6 +206,7 @@ export class Merging implements TreeListener, LinkOwner {
     }
     if (message.type === 'REFUSE' && message.why === 'restored' && dialled !== undefined)
       this.#noteRestoredCluster(dialled)
+    if (message.type === 'REFUSE' && message.why === 'senior') this.needs.unreachable.wasYieldedTo()
     // The other root refused the merge this time; probing continues.
     this.#giveUp(link)
     return undefined

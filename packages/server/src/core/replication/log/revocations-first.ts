@@ -1,0 +1,82 @@
+/**
+ * Keeps a revoked right revoked for the messages that a merge logs again.
+ *
+ * The outbound queue is resent publisher by publisher, and a change that the log has dropped is not in it at all. So a
+ * message could be logged before the revocation that preceded it. Instead, nothing is sent to the parent until the new
+ * log has been applied here, since it may contain or supersede the revocation. Copies of what it lacks then go first.
+ */
+import type { EntryRun, Lineage } from '@jwp/protocol'
+import { hasCaughtUpWith } from './caught-up.js'
+import type { MissingRevocations } from '../host.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { LogParts } from './parts.js'
+
+/** The most truncations whose revocations are remembered, if the server never catches up between them. */
+const maxRecords = 8
+
+export interface RevocationsFirstNeeds extends Pick<
+  LogParts,
+  'commit' | 'host' | 'log' | 'ownEntries' | 'time'
+> {
+  readonly quarantine: { readonly isOn: boolean }
+  readonly isSnapshotDue: () => boolean
+  /** Queues these entries, and sends them to the parent before all others. */
+  readonly publishFirst: (runs: readonly EntryRun[]) => void
+}
+
+export class RevocationsFirst implements TreeListener {
+  /** A server that keeps its parent in a merge leaves the copies to that parent, but may lose it before they are sent. */
+  #records: MissingRevocations[] = []
+  /** The root's log when we attached, while our entries wait. */
+  #awaited: Lineage | undefined
+
+  constructor(private readonly needs: RevocationsFirstNeeds) {}
+
+  get isWaiting(): boolean {
+    return this.#awaited !== undefined
+  }
+
+  /** Call before applied entries are truncated, or replaced by a snapshot. */
+  remember(): void {
+    const { host, quarantine } = this.needs
+    // An unrelated log has no say in the cluster's rights.
+    if (quarantine.isOn) return
+    this.#forgetLogged()
+    const record = host.tables.revocations()
+    if (record !== undefined) this.#records = [...this.#records, record].slice(-maxRecords)
+  }
+
+  /** Must run after our log is truncated. */
+  parentFound({ answer }: ParentFound): void {
+    if (this.needs.quarantine.isOn) this.#records = []
+    else if (!this.needs.isSnapshotDue()) this.#forgetLogged()
+    this.#awaited = this.#records.length > 0 ? answer.rootLineage : undefined
+  }
+
+  parentLost(): void {
+    this.#awaited = undefined
+  }
+
+  tick(): void {
+    if (!this.#hasCaughtUp()) return
+    const { ownEntries, publishFirst } = this.needs
+    this.#awaited = undefined
+    // The records stay until the copies are logged, since another parent would get the queue in its usual order.
+    this.#forgetLogged()
+    const copies = this.#records.flatMap((missing) => missing())
+    if (copies.length > 0) publishFirst(ownEntries.apart(copies))
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#hasCaughtUp() ? this.needs.time.nowMs : undefined
+  }
+
+  #hasCaughtUp(): boolean {
+    if (this.#awaited === undefined || this.needs.isSnapshotDue()) return false
+    return hasCaughtUpWith(this.#awaited, this.needs)
+  }
+
+  #forgetLogged(): void {
+    this.#records = this.#records.filter((missing) => missing().length > 0)
+  }
+}
