@@ -47,7 +47,7 @@ test('durable subscriptions and groups survive a merge although the log has drop
     await flood(ports[letter], { count, textBytes: 10_000 })
     await eventually(`${letter} has overflowed`, async () => (await cluster.status(letter))!.log.first > last)
   }
-  await left.subscription.unsubscribe()
+  left.subscription.unsubscribe()
   await online.connection.send({ n: 1 }, { topic: 'orders' })
   for (const relay of relays) relay.heal()
   t.is(await cluster.untilOneTree('a', 'b'), 'a')
