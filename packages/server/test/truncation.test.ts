@@ -23,6 +23,8 @@ class Fixture extends ComponentFixture {
       beforeUndo: () => undefined,
       followers: { truncateTo: (end: number) => void this.calls.push(`log ends at ${end}`) },
       projections: {
+        beforeTruncation: () => undefined,
+        numbersReused: () => undefined,
         truncateTo: (end: number, cut: readonly LogRun[]) =>
           void this.calls.push(`undo after ${end}: ${namesIn(cut).join(' ')}`),
       },

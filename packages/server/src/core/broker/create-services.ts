@@ -18,6 +18,7 @@ import { DroppedBacklogs } from './history/dropped-backlogs.js'
 import { createLogins, type Logins } from './logins/create-logins.js'
 import { Queries } from './monitoring/queries.js'
 import { Tracing } from './monitoring/tracing.js'
+import { ProgressMerge } from './mqtt-sessions/progress-merge.js'
 import { SessionDeadlines } from './mqtt-sessions/session-deadlines.js'
 import { AccountAdditions } from './operators/account-additions.js'
 import { AccountChanges } from './operators/account-changes.js'
@@ -56,6 +57,7 @@ export function createServices(state: BrokerState) {
   return {
     ...clientServices,
     logouts,
+    progressMerge: new ProgressMerge(state),
     sessionDeadlines: new SessionDeadlines(clientServices),
     clients: new Clients({ ...clientServices, logouts, loginGate: new LoginGate(clientServices) }),
     retainedExpiry: new RetainedExpiry(state),

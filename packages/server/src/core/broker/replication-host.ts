@@ -78,6 +78,7 @@ function projectionsOf(broker: BrokerComponents): ReplicationHost['projections']
     new SubscriptionMerge(broker),
     new DurableMerge(broker),
     new GroupMerge(broker),
+    broker.progressMerge,
     broker.persistent,
     broker.groups,
     broker.amendments,

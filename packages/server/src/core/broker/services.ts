@@ -4,12 +4,15 @@ import type { Broker } from './create-broker.js'
 export { Membership } from './groups/membership.js'
 export type { Slice } from './history/values/chunks.js'
 export type { Holder } from './logins/session-admission.js'
+export { unfinishedOf, type Reached } from './mqtt-sessions/branch-progress.js'
+export { isInRanges } from './mqtt-sessions/number-ranges.js'
 export { noWait, type PendingEntry } from './mqtt-sessions/operation-batcher.js'
 export {
   deliveredTest,
   isSameRow,
   isShared,
   type Assignment,
+  type MovedRow,
   type Operation,
   type ProgressRow,
 } from './mqtt-sessions/rows.js'
@@ -71,6 +74,7 @@ export interface PersistentSessionServices {
   >
   readonly isolation: Only<'isolation', 'holdsAcknowledgements'>
   readonly earlierWills: Only<'earlierWills', 'waitsUntilMs'>
+  readonly progressMerge: Only<'progressMerge', 'holds' | 'openSession'>
   readonly levelGate: Only<'levelGate', 'open'>
   readonly sessionOperations: Only<'sessionOperations', 'add' | 'committed' | 'positionAt'>
   readonly admission: Parts['admission']

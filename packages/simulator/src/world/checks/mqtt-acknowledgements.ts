@@ -63,13 +63,16 @@ export class MqttAcknowledgements extends MqttExcuses {
     const arrivals = new Map<string, Received[]>()
     for (const each of client.inbound.arrived)
       if (each.qos === 1 && !each.retain) arrivals.set(each.text, [...(arrivals.get(each.text) ?? []), each])
-    for (const { text, qos, atMs, connection, completedAtMs = Infinity } of sender.outbound.all) {
+    for (const message of sender.outbound.all) {
+      const { text, qos, atMs, connection, completedAtMs = Infinity } = message
       const [first, ...repeats] = arrivals.get(text) ?? []
       if (first === undefined) continue
       const isResent =
         (qos === 1 || sender.lostSessions.length > 0) && hasEndedBy(sender, connection, completedAtMs)
       const excuse =
-        this.forkOf([client, sender], atMs, (repeats.at(-1) ?? first).atMs)?.excuse ??
+        (this.survivesMerge(client, sender, message)
+          ? undefined
+          : this.forkOf([client, sender], atMs, (repeats.at(-1) ?? first).atMs)?.excuse) ??
         (isResent ? 'its sender may have resent it' : this.#whyUnlogged(client, first))
       if (this.run.coverage.of(guarantee, 'messages').checksUnless(excuse) && repeats.length > 0)
         this.accuse(guarantee, `${client.plan.name} got "${text}" ${repeats.length + 1} times`)

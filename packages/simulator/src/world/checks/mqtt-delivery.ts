@@ -2,7 +2,8 @@
  * Checks that MQTT sessions survive the loss of their server. Unless faults have forked the log, a subscriber gets
  * every acknowledged message published after its SUBACK, in its sender's order, and only once at QoS 2. This also
  * detects losses and duplicates between publisher and server. QoS 1 loses nothing even across a fork, unless the server
- * that acknowledged the message dies with its side, or only one side knows the session.
+ * that acknowledged the message dies with its side, or only one side knows the session. The same holds
+ * for QoS 2, without repeats, if the subscriber keeps to one side.
  *
  * A session's quota may overflow only from QoS 1 and 2 messages queued for that session. The client then gets Session
  * Present = 0, and every server reports the loss to the operator.
@@ -85,6 +86,8 @@ export class MqttDelivery extends MqttExcuses {
         message.atMs,
         Math.max(passed.get(message)!, message.completedAtMs ?? Infinity),
       )?.excuse
+    const byMerge = (message: Published): string | undefined =>
+      this.survivesMerge(client, sender, message) ? undefined : byFork(message)
     const counts = countsOf(client.inbound.delivered)
     const lostSubscription = this.#whySubscriptionLost(client)
     for (const [text, equal] of byText(sender.outbound.all)) {
@@ -93,7 +96,7 @@ export class MqttDelivery extends MqttExcuses {
       const got = `${client.plan.name} got "${text}" ${count} times`
       if (qos === 2) {
         const excuse = equal
-          .map((message) => byFork(message) ?? this.#whyResent(sender, message))
+          .map((message) => byMerge(message) ?? this.#whyResent(sender, message))
           .find(Boolean)
         if (
           this.run.coverage.of('MQTT QoS 2 repeats nothing', 'messages').checksUnless(excuse, equal.length) &&
@@ -111,7 +114,9 @@ export class MqttDelivery extends MqttExcuses {
               ? lostSubscription.excuse
               : undefined) ??
               this.#whyUnsubscribed(client, message, passed.get(message)!) ??
-              (message.qos === 1 && qos === 1 ? this.#whyLostWithServer(sender, message) : byFork(message)),
+              ((message.qos === 1 && qos === 1) || this.survivesMerge(client, sender, message)
+                ? this.#whyLostWithServer(sender, message)
+                : byFork(message)),
           ),
         ).length
       this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += required

@@ -12,6 +12,8 @@ const overflowedApart = 'a log with messages for the session overflowed during a
 const maxStoredBytes = 700
 /** Within this time of receiving a message, a client has acknowledged it and the acknowledgement has been logged. */
 const recordedWithinMs = 1_000
+/** Within this time of leaving an abandoned branch, a server has logged its entries and its sessions' progress again. */
+const mergedWithinMs = 2_000
 
 /** The QoS at which this client gets a topic; 0 also if it does not. Simulated filters end in `#`. */
 export const grantedQos = ({ plan }: MqttClient, topic: string): number =>
@@ -22,6 +24,8 @@ export const grantedQos = ({ plan }: MqttClient, topic: string): number =>
 
 /** All times here are those of the event queue. */
 export abstract class MqttExcuses extends Checker {
+  readonly #keptSides = new Map<MqttClient, boolean>()
+
   /**
    * A divergence of the log in this period, if one of these clients had connected to a server on its abandoned side.
    */
@@ -37,6 +41,45 @@ export abstract class MqttExcuses extends Checker {
           ),
         ),
     )
+  }
+
+  /**
+   * Whether the merge must keep this client's delivery progress. The log has diverged only once and has not overflowed,
+   * and until the merge was complete, the client used only one server, which has survived or restarted from its disk.
+   */
+  #hasKeptItsSide(client: MqttClient): boolean {
+    if (!this.#keptSides.has(client)) this.#keptSides.set(client, this.#judgeSide(client))
+    return this.#keptSides.get(client)!
+  }
+
+  #judgeSide({ connections, lostSessions }: MqttClient): boolean {
+    const { forks, retention } = this.run
+    const [fork, another] = forks.all
+    if (fork === undefined || another !== undefined || fork.first === 1 || lostSessions.length > 0)
+      return false
+    if ([...fork.keys.keys()].some((key) => retention.hasOverflowed(key))) return false
+    const fromMs = (retention.loggedMs(fork.commonKey ?? '') ?? fork.fromMs) - recordedWithinMs
+    const toMs = fork.toMs + mergedWithinMs
+    const used = connections
+      .filter(
+        ({ atMs, lastHeardMs = Infinity }) =>
+          this.elapsedAt(atMs) <= toMs && this.elapsedAt(lastHeardMs) >= fromMs,
+      )
+      .map(({ server }) => server)
+    const survivors = [...fork.servers].filter(({ isAlive }) => isAlive)
+    const hasDisk = (host: string): boolean =>
+      this.world.plan.servers.some(({ name, disk }) => name === host && disk === true)
+    return used.every(
+      ({ host, isAlive }) =>
+        host === used[0]!.host &&
+        (isAlive || (hasDisk(host) && survivors.some((each) => each.host === host))),
+    )
+  }
+
+  /** Whether no fork excuses a repeat of this message: it was sent once, and its subscriber has kept its side. */
+  protected survivesMerge(client: MqttClient, sender: MqttClient, message: Published): boolean {
+    const { connection, acknowledgedOn } = message
+    return acknowledgedOn === connection && sender.lostSessions.length === 0 && this.#hasKeptItsSide(client)
   }
 
   /** A divergence of the log on whose abandoned side a server may have acknowledged this message. */

@@ -7,6 +7,22 @@ const sessions = 'server/dist/core/broker/mqtt-sessions/persistent-sessions.js'
 
 export const mqttMutants: readonly Mutant[] = [
   {
+    title: 'MQTT: a merge counts the unsent messages of an offline session as acknowledged',
+    file: 'server/dist/core/broker/mqtt-sessions/branch-progress.js',
+    from: 'this.#upTo = upTo',
+    to: 'this.#upTo = Infinity',
+    breaks: 'QoS 2 loses nothing',
+    in: 'its plan',
+  },
+  {
+    title: 'MQTT: a resumed session gets the acknowledged messages that a merge has moved',
+    file: 'server/dist/core/protocols/mqtt/session.js',
+    from: "this.#moved = persistent.get(key, 'a')",
+    to: 'this.#moved = undefined',
+    breaks: 'QoS 2 repeats nothing',
+    in: 'its plan',
+  },
+  {
     title: 'MQTT: after a pause, a server handles a CONNECT that its client has already abandoned',
     file: 'server/dist/core/protocols/mqtt/stale-input.js',
     from: 'const staleForMs = 2_000',

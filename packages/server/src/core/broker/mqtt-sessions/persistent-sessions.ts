@@ -22,6 +22,7 @@ import { bodyOf, defined } from '../common/keyed-table.js'
 import type { ConnectionListener } from '../common/connection-change.js'
 import { commonIndex } from '../common/positions.js'
 import { Voids } from '../common/voids.js'
+import { united } from './number-ranges.js'
 import {
   deliveredTest,
   formerName,
@@ -170,7 +171,7 @@ export class PersistentSessions extends SessionRows {
     } else if (entry.kind === 'marker' && isRestoredTerm(entry.epoch))
       // Delete all sessions after a restore, since clients may have acknowledged messages that the backup lacks.
       for (const key of [...this.keys()])
-        this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r', 'w', 'g', 'm')
+        this.deleteAll(index, key, 'h', 'p', 'a', 's', 'f', 'i', 'r', 'w', 'g', 'm')
   }
 
   override truncateTo(end: LogIndex): void {
@@ -204,6 +205,7 @@ export class PersistentSessions extends SessionRows {
       // gone, so it must check this one again.
       return this.needs.onConnected(entry.publisher)
     }
+    if (operation.does === 'move') return this.#move(operation, at)
     if (operation.does === 'watermark') return this.#watermark(operation, at)
     if (operation.does === 'connect' && operation.isAgain !== true) this.unannounced.connected(key, stamp)
     else if (operation.does === 'end' && operation.isUnanswered === true)
@@ -278,7 +280,7 @@ export class PersistentSessions extends SessionRows {
       const isDue = resumed === undefined || row.delayMs === 0 || (row.dueAt ?? Infinity) <= entry.timestamp
       this.set(index, key, ['w', its], isDue ? { ...row, dueAt: entry.timestamp } : undefined)
     }
-    if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'f', 'i')
+    if (resumed === undefined) this.deleteAll(index, key, 'p', 'a', 's', 'f', 'i')
     else this.#detach(index, key)
     // Clients such as MQTT.js resend their messages into a clean session too.
     const resender = this.#isLevelSeven ? before : resumed
@@ -356,6 +358,35 @@ export class PersistentSessions extends SessionRows {
   #detach(index: LogIndex, key: string): void {
     if (this.get(key, 'p')?.follows === true)
       this.set(index, key, ['p'], { mark: this.markOf(key), acknowledged: none, assigned: none })
+    this.#forgetMoved(index, key)
+  }
+
+  /** What a client has acknowledged stays true, so this applies even if the session has had a later connection. */
+  #move({ key, stamp, at, mark, ranges, inFlight }: OperationOf<'move'>, { index }: EntryContext): void {
+    const progress = this.get(key, 'p')
+    if (progress === undefined || stamp < (this.sessions.get(key)?.createdBy ?? Infinity)) return
+    const common = commonIndex(this.needs.log, at, index)
+    const indexes = new Map(inFlight.filter(([, movedTo]) => movedTo <= common))
+    const assigned = progress.assigned.map((each) =>
+      each.index === 0 && each.retained === undefined ? { ...each, index: indexes.get(each.id) ?? 0 } : each,
+    )
+    this.set(index, key, ['p'], {
+      ...progress,
+      mark: Math.max(progress.mark, Math.min(mark, common)),
+      assigned,
+    })
+    if (ranges.length === 0) return
+    const before = this.get(key, 'a')
+    this.set(index, key, ['a'], {
+      ranges: united([...(before?.ranges ?? []), ...ranges]),
+      until: Math.max(before?.until ?? 0, common === at.at(-1)?.[1] ? common : index),
+    })
+    this.#forgetMoved(index, key)
+  }
+
+  #forgetMoved(index: LogIndex, key: string): void {
+    const moved = this.get(key, 'a')
+    if (moved !== undefined && moved.until <= this.markOf(key)) this.set(index, key, ['a'], undefined)
   }
 
   #progress(
@@ -376,6 +407,7 @@ export class PersistentSessions extends SessionRows {
       ...(sentUpTo !== undefined && { sentUpTo: Math.min(sentUpTo, common) }),
       ...(isFollowing && { follows }),
     })
+    this.#forgetMoved(index, key)
     const isDelivered = dropsFormer === true ? deliveredTest(this.get(key, 'p')!) : undefined
     for (const row of this.formerOf(key))
       if (row.until <= Math.min(mark, common) || isDelivered?.(row) === true)
@@ -430,7 +462,7 @@ export class PersistentSessions extends SessionRows {
   #delete(index: LogIndex, key: string): void {
     this.#endedMs.delete(key)
     this.unannounced.forget(key)
-    this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r')
+    this.deleteAll(index, key, 'h', 'p', 'a', 's', 'f', 'i', 'r')
   }
 
   #forgetIfIdle(index: LogIndex, server: PublisherId | undefined): void {

@@ -8,6 +8,7 @@ import {
   maxTopicBytes,
   maybe,
   oneOf,
+  pair,
   publisherShape,
   record,
   text,
@@ -18,6 +19,7 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import { operationList } from '../common/keyed-table.js'
+import { maxRanges, type NumberRange } from './number-ranges.js'
 
 export interface SessionRow {
   readonly username: string
@@ -123,6 +125,13 @@ export interface ProgressRow {
   readonly follows?: boolean | undefined
 }
 
+/** Acknowledged messages that a merge has moved beyond the session's mark. Feature level 7. */
+export interface MovedRow {
+  readonly ranges: readonly NumberRange[]
+  /** They all lie at or before this index, so the row is deleted when the mark reaches it. */
+  readonly until: LogIndex
+}
+
 /** The messages up to `sentUpTo` that must be read again, in order. */
 export const inFlightIndexes = ({ mark, assigned, sentUpTo = 0 }: ProgressRow): LogIndex[] =>
   assigned
@@ -217,6 +226,16 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
        */
       readonly dropsFormer?: boolean | undefined
     } & ProgressRow)
+  /** Restates the progress that a merge has truncated. The indexes refer to the log that ends at `at`. Feature level 7. */
+  | {
+      readonly does: 'move'
+      readonly at: LogPosition
+      /** Everything up to here is acknowledged. */
+      readonly mark: LogIndex
+      /** The acknowledged messages that the merge has moved. */
+      readonly ranges: readonly NumberRange[]
+      readonly inFlight: readonly (readonly [id: number, index: LogIndex])[]
+    }
   | {
       readonly does: 'end'
       readonly expiryMs: number
@@ -254,6 +273,7 @@ const assignment = record({
   identifier: maybe(count),
   after: maybe(count),
 })
+const ranges = list(record({ publisher: publisherShape, from: count, to: count }), maxRanges)
 const progress = {
   mark: count,
   acknowledged: list(count, maxExceptions),
@@ -280,6 +300,7 @@ export const formerRowShape: Check<FormerRow> = record({
   until: count,
 })
 export const progressRowShape: Check<ProgressRow> = record(progress)
+export const movedRowShape: Check<MovedRow> = record({ ranges, until: count })
 export const receiptRowShape: Check<ReceiptRow> = record({ hash: count, stamp: count })
 export const willRowShape: Check<WillRow> = record({
   topic,
@@ -308,6 +329,12 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   unsubscribe: record({ filter: topic, at: maybe(logPositionShape), isAgain: maybe(flag) }),
   release: record({ id: count }),
   progress: record({ ...progress, at: logPositionShape, dropsFormer: maybe(flag) }),
+  move: record({
+    at: logPositionShape,
+    mark: count,
+    ranges,
+    inFlight: list(pair(count, count), maxExceptions),
+  }),
   end: record({ expiryMs: count, keepsWill: flag, isUnanswered: maybe(flag), reason: maybe(text(32)) }),
   lose: record({ term: text(352) }),
   expire: record({}),

@@ -14,6 +14,7 @@ interface Parts {
   /** The session itself. */
   readonly h: rows.SessionRow
   readonly p: rows.ProgressRow
+  readonly a: rows.MovedRow
   /** Subscriptions, by filter. */
   readonly s: rows.SubscriptionRow
   /**
@@ -39,6 +40,7 @@ interface Parts {
 const shapes: { readonly [Part in keyof Parts]: Check<Parts[Part]> } = {
   h: rows.sessionRowShape,
   p: rows.progressRowShape,
+  a: rows.movedRowShape,
   s: rows.subscriptionRowShape,
   f: rows.formerRowShape,
   i: rows.receiptRowShape,
@@ -91,6 +93,10 @@ function sizeOf(name: string, row: unknown): Partial<Size> {
           8 * acknowledged.length,
         ),
       }
+    }
+    case 'a': {
+      const { ranges } = row as rows.MovedRow
+      return { ids: ranges.reduce((sum, { publisher }) => sum + heapCosts.mqttAssignment(publisher), 0) }
     }
     case 'w': {
       const will = row as rows.WillRow
@@ -207,6 +213,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   /** The keys of all sessions, including those of which only a will is left. */
   keys(): Iterable<string> {
     return this.#parts.keys()
+  }
+
+  /** Takes a session's rows from another table. Only for a scratch table, since no log entry records this. */
+  copy(from: SessionRows, key: string): void {
+    from.#parts.get(key)?.forEach((row, name) => this.put(0, `${key}/${name}`, row))
   }
 
   protected set<Part extends keyof Parts>(

@@ -64,6 +64,10 @@ export class Connecting implements Holder {
     return this.#step !== 'logging'
   }
 
+  get awaitsMerge(): boolean {
+    return !this.packet.cleanStart && this.needs.progressMerge.holds(this.key)
+  }
+
   begin(): Rejection | undefined {
     const info = this.needs.admission.whyUnavailable()
     return info === undefined ? this.#log(this.packet.cleanStart) : { reason: reasons.unavailable, info }
@@ -80,6 +84,7 @@ export class Connecting implements Holder {
       this.#log(this.packet.cleanStart)
       return false
     }
+    if (this.awaitsMerge) return false
     if (this.#step === 'wills') return this.#followsEarlierWills()
     if (this.#step === 'logging') this.deadlineMs ??= time.nowMs + handoverMs
     this.#step = 'handover'

@@ -79,8 +79,8 @@ export class Connection {
   #unread = 0
   readonly backlog: InputBacklog
   /**
-   * The client has logged in, and waits until the connection that it takes over has no pending input, or until this
-   * server has the current ACLs.
+   * The client has logged in, and waits until the connection that it takes over has no pending input, until a merge
+   * has restored its session's progress, or until this server has the current ACLs.
    */
   #isQueued = false
   /** Whether `advance` must run the session: something other than a publish has happened, or the session is waiting. */
@@ -400,7 +400,7 @@ export class Connection {
 
   #begin(connecting: Connecting): void {
     if (this.#catchingUp !== undefined) return
-    this.#isQueued = this.isSessionBusy(connecting.key)
+    this.#isQueued = this.isSessionBusy(connecting.key) || connecting.awaitsMerge
     // Poll, because no event signals that the other connection's input has run out.
     connecting.deadlineMs = this.#isQueued ? this.needs.time.nowMs : undefined
     const rejection = this.#isQueued ? undefined : connecting.begin()

@@ -87,6 +87,8 @@ export class Mqtt implements Adapter {
         for (const connection of this.#connections.values()) this.#progress.renew(connection)
       } else if (this.#byKey.has(key)) this.#changedKeys.add(key)
     }
+    needs.progressMerge.openSession = (key, stamp) =>
+      this.#byKey.get(key)?.find(({ connecting }) => connecting!.stamp === stamp)?.session
     needs.persistent.onDeleted = (key, stamp) => {
       for (const { connecting, ownership } of this.#byKey.get(key) ?? [])
         if (connecting!.stamp === stamp) ownership!.isDeleted = true

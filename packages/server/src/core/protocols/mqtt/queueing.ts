@@ -80,7 +80,10 @@ export class Queueing {
    * Queues the stream's messages for the client, as far as the quota allows.
    * @param matchOf returns a message's delivery options, or undefined if the session does not get it
    */
-  deliver(batches: readonly MessageBatch[], matchOf: (message: Stored) => Match | undefined): void {
+  deliver(
+    batches: readonly MessageBatch[],
+    matchOf: (message: Stored, batch: MessageBatch) => Match | undefined,
+  ): void {
     const { streams, platform } = this.needs
     if (this.#stoppedAt !== undefined) return
     // Ignore the quota for a single message to an idle client. Also ignore it while the stream is skipping duplicates
@@ -90,7 +93,7 @@ export class Queueing {
     const most = this.#bytesLeft === Infinity ? Infinity : holdAt
     batches: for (const batch of batches)
       for (const message of storedMessagesOf(batch, platform)) {
-        const match = matchOf(message)
+        const match = matchOf(message, batch)
         if (match === undefined) continue
         if (!this.#queueRetainedUpTo(message.index - 1, most) || !this.#canQueue) {
           this.#stoppedAt = message.index - 1

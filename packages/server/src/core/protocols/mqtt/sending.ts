@@ -6,7 +6,14 @@
  * every copy that is unfinished, and the next connection sends only those.
  */
 import type { LogIndex } from '@jwp/protocol'
-import { noWait, type Assignment, type ProgressRow, type PendingEntry } from '../../broker/services.js'
+import {
+  noWait,
+  unfinishedOf,
+  type Assignment,
+  type Reached,
+  type ProgressRow,
+  type PendingEntry,
+} from '../../broker/services.js'
 import { Fifo } from './fifo.js'
 import { LazyMap } from './lazy-map.js'
 import { detach, expirySecondsOf, type Stored } from './messages.js'
@@ -53,6 +60,8 @@ export interface Delivery extends Omit<Match, 'copies'> {
   message: Stored | undefined
   /** The message's log index in the stream; 0 for a retained message or a job, or after the log was truncated. */
   index: LogIndex
+  /** For a message that was truncated from the log: its new index, once the merge is complete. */
+  movedTo?: LogIndex | undefined
   /** If the message is sent in several copies: this one's Subscription Identifier, or 0 if it has none. */
   copy: number | undefined
   /** The subscription's request, if the message is sent because it is retained. */
@@ -317,6 +326,9 @@ export class Sending {
     this.newestAcknowledged = Math.max(this.newestAcknowledged, delivery!.index || Infinity)
     this.#inFlight.delete(id)
     if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.set(delivery!.index, true)
+    // The stream skips a moved message, but the next connection's would not. A full list would stop delivery.
+    if (delivery!.movedTo !== undefined && this.#acknowledged.size < maxAcknowledged / 2)
+      this.#acknowledged.set(delivery!.movedTo, true)
     // Drop the acknowledged prefix here, since a session that logs no progress would otherwise keep it.
     while (this.#sent.first?.state === 'done') this.#acknowledged.delete(this.#sent.shift()!.index)
     if (state === 'qos-1') return
@@ -391,6 +403,7 @@ export class Sending {
       subscriptionIds,
       job,
       copy,
+      movedTo,
     } of this.#inFlight.values()) {
       const comesAgain =
         request === undefined && (index === 0 || (copy === undefined && index > this.#settledUpTo))
@@ -398,7 +411,7 @@ export class Sending {
       const position =
         request !== undefined
           ? { index: message!.index, retained: message!.topic, identifier: subscriptionIds[0] }
-          : { index, ...(copy !== undefined && { identifier: copy }) }
+          : { index: movedTo ?? index, ...(copy !== undefined && { identifier: copy }) }
       assigned.push({ id, state: state as Assignment['state'], ...position })
     }
     assigned.push(...this.#resumed.assignments)
@@ -407,13 +420,27 @@ export class Sending {
     return { mark, acknowledged: [...acknowledged], assigned }
   }
 
+  /** What the client has acknowledged, for a merge. @param position the index up to which the stream has been read */
+  reachedAt(position: LogIndex): Reached {
+    const deliveries = [...this.#deliveries].filter(({ qos }) => qos !== 0)
+    return {
+      upTo: Math.min(Math.max(position, this.#settledUpTo), this.#truncatedTo),
+      acknowledged: [...this.#acknowledged.keys()],
+      unfinished: [
+        ...deliveries.map((each) => [each.movedTo ?? each.index, each] as const),
+        ...unfinishedOf(this.#resumed.assignments),
+      ],
+    }
+  }
+
   /**
    * Messages that are truncated from the log get other indexes. Until the client acknowledges them, the session's
    * acknowledged position cannot pass `end`.
    */
   truncateTo(end: LogIndex): void {
     this.#settledUpTo = Math.min(this.#settledUpTo, end)
-    for (const delivery of [...this.#sent, ...this.#queue]) {
+    for (const delivery of this.#deliveries) {
+      if ((delivery.movedTo ?? 0) > end) delivery.movedTo = undefined
       if (delivery.request !== undefined) delivery.request.after = Math.min(delivery.request.after, end)
       if (delivery.index <= end) continue
       delivery.index = 0
@@ -459,6 +486,11 @@ export class Sending {
       const next = this.#queue.at(k)!
       if (next.id === 0 && next.qos > 0) this.#unsentCopies.set(next, true)
     }
+  }
+
+  /** A resumed message that awaits only PUBCOMP is in flight without having been sent on this connection. */
+  get #deliveries(): Set<Delivery> {
+    return new Set([...this.#sent, ...this.#inFlight.values(), ...this.#queue])
   }
 
   get #truncatedTo(): LogIndex {

@@ -9,13 +9,16 @@ import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
 import {
   deliveredTest,
+  isInRanges,
   isShared,
   noWait,
   heapCosts,
   type Assignment,
   type FormerRow,
   type Holder,
+  type MovedRow,
   type Operation,
+  type Reached,
   type ProgressRow,
   type SubscriptionOptions,
   type PendingEntry,
@@ -66,6 +69,8 @@ export class Session implements SendingNeeds {
   readonly #isBridge: boolean
   #progressEntry = noWait
   #logged: LogIndex
+  /** Acknowledged messages that a merge has moved, until the stream has passed them. */
+  #moved: MovedRow | undefined
   /**
    * How many consecutive stall checks have found delivery waiting for the client, and the value of `Sending.moves` that
    * stayed unchanged throughout.
@@ -98,6 +103,7 @@ export class Session implements SendingNeeds {
     this.connectedAt = commit.applied
     this.#isBridge = isBridge
     this.#logged = progress.mark
+    this.#moved = persistent.get(key, 'a')
     this.receiveMaximum = receiveMaximum
     this.maximumPacketSize = maximumPacketSize
     this.isPersistent = holder.isPersistent
@@ -150,7 +156,8 @@ export class Session implements SendingNeeds {
   }
 
   deliver(batches: readonly MessageBatch[]): void {
-    this.queueing.deliver(batches, (message) => {
+    this.queueing.deliver(batches, (message, batch) => {
+      if (this.#moved !== undefined && this.#wasMoved(message, batch)) return undefined
       let match = this.subscriptions.match(message, this.holder)
       // Clear the retain flag of an outdated value, which a bridge would otherwise retain.
       if (match?.retain === true && this.needs.retained.wasOvertaken(message.topic, message.index))
@@ -392,12 +399,24 @@ export class Session implements SendingNeeds {
     this.#follow(false)
   }
 
+  reached(): Reached {
+    return this.sending.reachedAt(this.queueing.position ?? 0)
+  }
+
   truncateTo(end: LogIndex): void {
+    if (this.#moved !== undefined && this.#moved.until > end)
+      this.#moved = { ...this.#moved, until: Infinity }
     this.connectedAt = Math.min(this.connectedAt, end)
     this.#logged = Math.min(this.#logged, end)
     this.subscriptions.truncateTo(end)
     this.queueing.truncateTo(end)
     this.sending.truncateTo(end)
+  }
+
+  #wasMoved({ index }: Stored, { run, first }: MessageBatch): boolean {
+    const { ranges, until } = this.#moved!
+    if (index > until) this.#moved = undefined
+    return index <= until && isInRanges(ranges, run.publisher, run.firstN + index - first)
   }
 
   #reportRefused(asked: readonly { readonly filter: string }[], granted: readonly number[]): void {

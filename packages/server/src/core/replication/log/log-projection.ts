@@ -2,7 +2,7 @@
  * A projection is state computed from the applied log, and so is the same on every server at the same index. The broker
  * supplies the list of projections, whose hooks are called in list order. Each implements only the hooks that it needs.
  */
-import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
+import type { LogEntry, LogIndex, LogRun, PublisherId } from '@jwp/protocol'
 import type { StoredBase } from '../storage/store-change.js'
 
 /** Describes a restart of the log from the parent's snapshot or from our own disk. */
@@ -31,6 +31,10 @@ export interface LogProjection {
   apply?(entry: LogEntry, index: LogIndex): void
   /** Called after a batch of entries has been applied, when the projection may notify other components. */
   endApply?(): void
+  /** The entries after `end` are about to be truncated, whether or not they have been applied. */
+  beforeTruncation?(end: LogIndex): void
+  /** The new log has other messages under sequence numbers of this publisher that were truncated. */
+  numbersReused?(publisher: PublisherId): void
   /** The log was truncated after `end`. The runs are the removed entries that had been applied, oldest first. */
   truncateTo?(end: LogIndex, removed: readonly LogRun[]): void
   /** No entry up to `index` can be truncated any more, so their undo records can be discarded. */
@@ -71,6 +75,14 @@ export class LogProjections implements LogProjection {
   endApply(): void {
     this.#withEndApply ??= this.#all.filter((projection) => projection.endApply !== undefined)
     for (const projection of this.#withEndApply) projection.endApply!()
+  }
+
+  beforeTruncation(end: LogIndex): void {
+    for (const projection of this.#all) projection.beforeTruncation?.(end)
+  }
+
+  numbersReused(publisher: PublisherId): void {
+    for (const projection of this.#all) projection.numbersReused?.(publisher)
   }
 
   truncateTo(end: LogIndex, removed: readonly LogRun[]): void {

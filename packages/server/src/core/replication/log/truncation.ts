@@ -26,6 +26,7 @@ export class Truncation implements TreeListener {
     const { log, commit, followers, projections, outbox } = this.needs
     if (end >= log.last) return []
     if (end < commit.applied) this.needs.beforeUndo()
+    projections.beforeTruncation(Math.max(end, log.base))
     const removed = log.truncateTo(end)
     if (removed.length === 0) return []
     const newEnd = log.last
@@ -71,6 +72,7 @@ export class Truncation implements TreeListener {
     for (const run of waiting)
       for (let k = 0; run.hadPlace && run.kind !== 'barrier' && k < run.count; k++)
         if (!isSame(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++
+    if (count > 0) this.needs.projections.numbersReused(by.publisher)
     return count
   }
 }
