@@ -119,7 +119,7 @@ export class MemoryBounds extends Checker implements Observer {
 
   /**
    * Checks that a server tracks exactly the unexpired publishers of its log. There can be at most one per server
-   * process, client session and `skip` entry.
+   * process, client session and `skip` entry, and per batch of revocations that a merge has copied.
    */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()
@@ -127,8 +127,12 @@ export class MemoryBounds extends Checker implements Observer {
     const named = [...numbers].filter(([, n]) => n > 0).map(([publisher]) => publisher)
     if (publishers !== named.length)
       this.#complain(server, `numbers ${publishers} publishers, its log names ${named.length}`)
-    const skipping = new Set(entries.filter(({ kind }) => kind === 'skip').map(({ publisher }) => publisher))
-    const most = processes + named.filter((publisher) => skipping.has(publisher)).length
+    const mergeKinds = ['skip', 'access', 'rule', 'account']
+    const ofMerges = entries.filter(
+      ({ kind, publisher }) => mergeKinds.includes(kind) && publisher.includes('/'),
+    )
+    const fresh = new Set(ofMerges.map(({ publisher }) => publisher))
+    const most = processes + named.filter((publisher) => fresh.has(publisher)).length
     if (publishers > most)
       this.#complain(server, `numbers ${publishers} publishers, there were ${most} in all`)
   }

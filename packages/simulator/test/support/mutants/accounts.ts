@@ -126,9 +126,9 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'account changes that a snapshot lacks are not published again',
-    file: 'server/dist/core/broker/accounts/amendments.js',
-    from: 'accountChanges.republish(change);',
-    to: '{}',
+    file: 'protocol/dist/account.js',
+    from: 'const { username, account } = ours;',
+    to: 'return [];',
     in: 'people',
   },
   {
