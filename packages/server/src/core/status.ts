@@ -46,6 +46,8 @@ export interface Inspection {
   readonly lineage: Lineage
   /** The index of the last compacted log entry. */
   readonly base: LogIndex
+  /** @internal The index up to which the history has chosen what to keep. The base follows once that is on disk. */
+  readonly storedUpTo: () => LogIndex
   readonly lastIndex: LogIndex
   readonly commit: LogIndex
   readonly applied: LogIndex
@@ -107,6 +109,7 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
     contacts: () => deadpool.contacts,
     lineage: log.lineage,
     base: log.base,
+    storedUpTo: () => needs.storedHistory.endIn(log),
     lastIndex: log.last,
     commit: commit.index,
     applied: commit.applied,

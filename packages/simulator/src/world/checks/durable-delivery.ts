@@ -39,7 +39,7 @@ interface Span {
   toldMs?: number
   /** The start index given in the confirmation. It applies if it is after the confirmed position. */
   startsAfter?: LogIndex
-  /** Messages before this index had already left some server's log when the subscription was confirmed. */
+  /** Some server had already stored or dropped the messages before this index when the subscription was confirmed. */
   keptFrom?: LogIndex
   /** The position at which the client unsubscribed. */
   over: Position | undefined
@@ -162,7 +162,10 @@ export class DurableDelivery extends Checker implements Observer {
         span.told ??= { epoch: command.epoch, index: command.index }
         span.startsAfter ??= Math.min(command.startsAfter ?? 0, device.confirmedUpTo)
         span.toldMs ??= this.world.elapsedMs
-        span.keptFrom ??= Math.max(0, ...this.world.alive().map(({ core }) => core.inspect().base + 1))
+        span.keptFrom ??= Math.max(
+          0,
+          ...this.world.alive().map(({ core }) => core.inspect().storedUpTo() + 1),
+        )
       }
     else if (command.command === 'GAP' && command.missed > 0)
       device.missedUpTo = Math.max(device.missedUpTo, command.to)
