@@ -8,6 +8,7 @@ export function start(layers: Layers): void {
   if (layers.strict === undefined && layers.persistence.strict !== undefined)
     return outbox.push({ type: 'stop', exitCode: 2, info: strictFolder })
   quarantine.restore()
+  layers.revocations.restore()
   layers.absentDevices.start()
   turn.begin()
   // A server that restarts with a log and stored contacts searches for its cluster even if it was the root, since the

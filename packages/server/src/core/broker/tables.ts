@@ -1,11 +1,11 @@
 /** Lists the broker's replicated tables that are saved in snapshots, and so survive log compaction. */
-import { MalformedMessage, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
+import { MalformedMessage, type EntryRun, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
 import type { TableChanges, Tables } from '../replication/services.js'
 import { accountsTable } from './accounts/amendments.js'
 import { auditTable } from './accounts/audit-trail.js'
 import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
-import { revocationsIn, type RevocationsNeeds } from './acl/revocations.js'
+import { revocationsAmong, revocationsIn, type RevocationsNeeds } from './acl/revocations.js'
 import { groupsTable } from './groups/group-rows.js'
 import { sessionsTable } from './mqtt-sessions/session-rows.js'
 import type { OldestBacklog } from './durable/backlog.js'
@@ -106,6 +106,10 @@ export class BrokerTables {
 
   revocations(): ReturnType<typeof revocationsIn> {
     return revocationsIn(this.needs)
+  }
+
+  revocationsAmong(runs: readonly EntryRun[]): ReturnType<typeof revocationsAmong> {
+    return revocationsAmong(runs, this.needs)
   }
 
   droppableUpTo(): LogIndex {

@@ -77,6 +77,7 @@ const servicesOf = (components: Components) => ({
   leaving: components.leaving,
   snapshotInstall: components.snapshotInstall,
   quarantine: components.quarantine,
+  revocations: components.revocations,
   retention: components.retention,
   aloneCheck: components.aloneCheck,
   merging: components.merging,

@@ -78,6 +78,8 @@ export interface ReplicationHost {
     beforeSnapshot(): () => void
     /** Records which rights are revoked now. Undefined if none is. */
     revocations(): MissingRevocations | undefined
+    /** Records which rights these entries revoke. Undefined if they revoke none. */
+    revocationsAmong(runs: readonly EntryRun[]): MissingRevocations | undefined
     /**
      * The oldest backlog that the log should keep beyond its retention: the user or device `recipient` still needs the
      * entries after `from`. `from` is Infinity if there is no such backlog.

@@ -11,7 +11,7 @@ import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
 import { forgottenPerEntry, keptResets, type ForgetBody } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
-import { copyOf, isMissingFrom } from './revocations.js'
+import { copyOf, isMissingFrom, reminderOf } from './revocations.js'
 import { entryKindFor, storedKeyOf, type ShownRule } from '../common/stored-rules.js'
 import type { CommonParts } from '../common/parts.js'
 
@@ -35,11 +35,11 @@ export class AccessChanges {
    */
   keep(before: readonly AccessRow[]): void {
     const isMissing = (row: AccessRow): boolean => isMissingFrom(this.needs.permissions, row)
-    if (!before.some(isMissing)) return
     // First apply the log entries that follow the snapshot, which may contain or supersede the changes that it lacks.
-    this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
-      for (const row of before.filter(isMissing)) this.#publish(copyOf(row))
-    })
+    for (const row of before.filter(isMissing))
+      this.needs.ownEntries.publishJson('barrier', reminderOf(row), () => {
+        if (isMissing(row)) this.#publish(copyOf(row))
+      })
   }
 
   /** @param request the shell's request id, repeated in the answer */

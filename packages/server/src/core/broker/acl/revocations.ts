@@ -1,9 +1,28 @@
 /** Finds the changes to reading rights that a merge has undone (`replication/log/revocations-first.ts`). */
-import { missingChanges, verdictOf, type AccessBody, type AccessRow, type EntryKind } from '@jwp/protocol'
+import {
+  accessBodyShape,
+  accessKeyOf,
+  accessRowShape,
+  accountBodyShape,
+  accountKeyOf,
+  changedAccount,
+  changedRule,
+  missingChanges,
+  record,
+  verdictOf,
+  type AccessBody,
+  type AccessRow,
+  type AccountRow,
+  type Check,
+  type EntryKind,
+  type EntryRun,
+  type PublisherMark,
+} from '@jwp/protocol'
 import type { MissingRevocations } from '../../replication/host.js'
 import { isKnown } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
 import type { Amendments } from '../accounts/amendments.js'
+import { bodyOf } from '../common/keyed-table.js'
 import type { CommonParts } from '../common/parts.js'
 import { entryKindFor } from '../common/stored-rules.js'
 
@@ -35,16 +54,60 @@ export function copyOf(row: AccessRow): AccessBody {
   }
 }
 
+/** The body of a barrier that keeps this row in the stored queue, so that a restart does not forget it. */
+export function reminderOf(row: AccessRow): { undone: AccessRow } {
+  return { undone: { ...row, earlier: undefined } }
+}
+
+const reminderShape = record({ undone: accessRowShape })
+
 const allows = (row: AccessRow): boolean => verdictOf(row) === 'allow'
 
 /** Records the current rules and accounts. Undefined if they revoke nothing. */
-export function revocationsIn({
-  permissions,
-  amendments,
-  platform,
-}: RevocationsNeeds): MissingRevocations | undefined {
-  const rules = permissions.rowsAt(Infinity).filter(({ may }) => may !== 'publish')
-  const accounts = [...amendments.rows()]
+export function revocationsIn(needs: RevocationsNeeds): MissingRevocations | undefined {
+  const rules = needs.permissions.rowsAt(Infinity).filter(({ may }) => may !== 'publish')
+  return recordOf(rules, [...needs.amendments.rows()], needs)
+}
+
+/** Records the rules and accounts that these entries lead to. Undefined if they revoke nothing. */
+export function revocationsAmong(
+  runs: readonly EntryRun[],
+  needs: RevocationsNeeds,
+): MissingRevocations | undefined {
+  const rules = new Map<string, AccessRow>()
+  const accounts = new Map<string, AccountRow>()
+  for (const [{ undone }] of bodiesIn(runs, ['barrier'], reminderShape, needs))
+    rules.set(accessKeyOf(undone), undone)
+  for (const [change, mark] of bodiesIn(runs, ['access', 'rule'], accessBodyShape, needs)) {
+    const key = accessKeyOf(change)
+    rules.set(key, changedRule(rules.get(key), change, mark))
+  }
+  for (const [change, mark] of bodiesIn(runs, ['account'], accountBodyShape, needs)) {
+    const key = accountKeyOf(change)
+    if (change.does !== 'kick') accounts.set(key, changedAccount(accounts.get(key), change, mark))
+  }
+  return recordOf([...rules.values()], [...accounts.values()], needs)
+}
+
+function* bodiesIn<Body>(
+  runs: readonly EntryRun[],
+  kinds: readonly EntryKind[],
+  shape: Check<Body>,
+  { platform }: RevocationsNeeds,
+): Generator<[Body, PublisherMark]> {
+  for (const run of runs)
+    for (let k = 0; kinds.includes(run.kind) && k < run.count; k++) {
+      const entry = run.pendingAt(k)
+      const body = bodyOf(entry, shape, platform)
+      if (body !== undefined) yield [body, [entry.publisher, entry.n]]
+    }
+}
+
+function recordOf(
+  rules: readonly AccessRow[],
+  accounts: readonly AccountRow[],
+  { permissions, amendments, platform }: RevocationsNeeds,
+): MissingRevocations | undefined {
   if (rules.every(allows) && accounts.length === 0) return undefined
   const entryOf = (kind: EntryKind, body: object): ReturnType<MissingRevocations>[number] => ({
     kind,

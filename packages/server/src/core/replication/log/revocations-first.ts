@@ -16,11 +16,11 @@ const maxRecords = 8
 
 export interface RevocationsFirstNeeds extends Pick<
   LogParts,
-  'commit' | 'host' | 'log' | 'ownEntries' | 'time'
+  'commit' | 'host' | 'log' | 'ownEntries' | 'queue' | 'time'
 > {
   readonly quarantine: { readonly isOn: boolean }
   readonly isSnapshotDue: () => boolean
-  /** Queues these entries, and sends them to the parent before all others. */
+  /** Queues these entries, to be logged before all others. */
   readonly publishFirst: (runs: readonly EntryRun[]) => void
 }
 
@@ -34,6 +34,13 @@ export class RevocationsFirst implements TreeListener {
 
   get isWaiting(): boolean {
     return this.#awaited !== undefined
+  }
+
+  /** At startup. If a merge was in progress, the changes that it has undone are in the stored queue. */
+  restore(): void {
+    const { host, quarantine, queue } = this.needs
+    const record = quarantine.isOn ? undefined : host.tables.revocationsAmong(queue.all())
+    if (record !== undefined) this.#records = [record]
   }
 
   /** Call before applied entries are truncated, or replaced by a snapshot. */
@@ -57,18 +64,26 @@ export class RevocationsFirst implements TreeListener {
     this.#awaited = undefined
   }
 
+  /** If a merge was cut short, this server logs its queue itself. Must run after the sequencer has listed that queue. */
+  becameRoot(): void {
+    this.#publishCopies()
+  }
+
   tick(): void {
-    if (!this.#hasCaughtUp()) return
+    if (this.#hasCaughtUp()) this.#publishCopies()
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#hasCaughtUp() ? this.needs.time.nowMs : undefined
+  }
+
+  #publishCopies(): void {
     const { ownEntries, publishFirst } = this.needs
     this.#awaited = undefined
     // The records stay until the copies are logged, since another parent would get the queue in its usual order.
     this.#forgetLogged()
     const copies = this.#records.flatMap((missing) => missing())
     if (copies.length > 0) publishFirst(ownEntries.apart(copies))
-  }
-
-  nextDeadlineMs(): number | undefined {
-    return this.#hasCaughtUp() ? this.needs.time.nowMs : undefined
   }
 
   #hasCaughtUp(): boolean {

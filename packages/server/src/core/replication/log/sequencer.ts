@@ -165,6 +165,13 @@ export class Sequencer implements TreeListener {
     this.#readyNumbers.set(publisher, last)
   }
 
+  /** Like `arrived`, for a new publisher whose entries go before all that are ready. */
+  arrivedFirst(publisher: PublisherId): void {
+    const others = this.#ready.splice(0)
+    this.arrived(publisher)
+    this.#ready = this.#ready.concat(others)
+  }
+
   /**
    * Whether entries are left to sequence in another turn at once. That applies only while the clock is unavailable,
    * since otherwise its answer triggers the next turn.

@@ -29,7 +29,7 @@ interface SentBatch {
 
 export interface UplinkNeeds extends TreeParts {
   readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
-  readonly sequencer: Pick<Sequencer, 'arrived'>
+  readonly sequencer: Pick<Sequencer, 'arrived' | 'arrivedFirst'>
   readonly levelGuard: Pick<LevelGuard, 'parentCanRead'>
   /** Whether nothing may be sent to the parent until its log has been applied here. */
   readonly isHeldBack: () => boolean
@@ -73,9 +73,12 @@ export class Uplink implements TreeListener {
     return true
   }
 
-  /** For a child: enqueues this server's entries, and sends them before all others that are still unsent. */
+  /** Enqueues entries of one new publisher, ahead of all others that have yet to be sent or sequenced. */
   publishFirst(runs: readonly EntryRun[]): void {
-    this.#fresh = [...runs.flatMap((run) => this.needs.queue.add(run)), ...this.#fresh]
+    const { queue, role, sequencer } = this.needs
+    const added = runs.flatMap((run) => queue.add(run))
+    if (role.isRoot) sequencer.arrivedFirst(runs[0]!.publisher)
+    else this.#fresh = [...added, ...this.#fresh]
   }
 
   /** First step at the end of a turn: forwards what local clients published during it. */
