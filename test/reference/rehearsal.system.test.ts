@@ -68,8 +68,8 @@ for (const [flaw, finding, file, from, to] of [
     'forgets the subscriptions of a resumed session',
     'lost',
     sessions,
-    "if (resumed === undefined)\n            this.deleteAll(index, key, 'p', 's', 'f', 'i');",
-    "this.deleteAll(index, key, 's');\nif (resumed === undefined) this.deleteAll(index, key, 'p', 'f', 'i');",
+    "if (resumed === undefined)\n            this.deleteAll(index, key, 'p', 'a', 's', 'f', 'i');",
+    "this.deleteAll(index, key, 's');\nif (resumed === undefined) this.deleteAll(index, key, 'p', 'a', 'f', 'i');",
   ],
   [
     'forgets what a resumed session has acknowledged',

@@ -108,11 +108,10 @@ test('a server that rejoins by snapshot republishes the ACL rules that the clust
       outbox: { push: () => undefined },
       platform,
       ownEntries: {
-        publish: (_kind, _body, whenApplied) => {
-          whenApplied?.(1)
-          return 1
+        publishJson: (kind, body, whenApplied) => {
+          if (kind === 'barrier') whenApplied?.(1)
+          else published.push(`${kind} ${(body as AccessRow).filter}`)
         },
-        publishJson: (kind, body) => void published.push(`${kind} ${(body as AccessRow).filter}`),
       },
     }),
   )
