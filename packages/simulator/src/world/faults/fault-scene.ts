@@ -18,6 +18,8 @@ export interface FaultScene {
   readonly clock: ClockProcess
   /** The names of the servers that `startNewcomer` has started. */
   readonly newcomers: ReadonlySet<string>
+  /** Every run of every server so far. */
+  readonly servers: readonly ServerProcess[]
   /** Servers that are not dead (paused ones included). */
   alive(): readonly ServerProcess[]
   find(target: Target): ServerProcess | undefined

@@ -60,7 +60,17 @@ export function strikeUpgrade(scene: FaultScene, fault: UpgradeFault): void {
   }
 }
 
+/** A cluster that has never had an old server raises its feature level by itself, and then cannot be rolled back. */
+function hasBegunAbove({ servers }: FaultScene, level: number): boolean {
+  const members = servers.filter(({ core }) => core.inspect().lastIndex > 0)
+  return (
+    members.every(({ options }) => (options.newestLevel ?? newestLevel) === newestLevel) &&
+    members.some(({ core }) => core.inspect().levels().now > level)
+  )
+}
+
 function install(scene: FaultScene, host: string, speaks: number): void {
+  if (hasBegunAbove(scene, speaks)) return
   scene.install(host, speaks)
   const running = scene.alive().find((server) => server.host === host)
   if (running !== undefined) restart(scene, running)
