@@ -79,12 +79,17 @@ const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable'
 
 const maxWindows = 16
 
+function pendingWindows({ windows, cursor, rewoundFrom = 0, since }: ModelUser): ModelUser['windows'] {
+  return windows.filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
+}
+
 /**
  * If too many connected periods have undelivered messages, merges the two oldest. Messages between them become pending
  * too.
  */
-function joinOldestWindows({ windows, cursor, rewoundFrom = 0, since }: ModelUser): void {
-  const pending = windows.filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
+function joinOldestWindows(user: ModelUser): void {
+  const { windows } = user
+  const pending = pendingWindows(user)
   if (pending.length <= maxWindows) return
   pending[0]!.upTo = pending[1]!.upTo
   windows.splice(windows.indexOf(pending[1]!), 1)
@@ -212,12 +217,10 @@ export class PresenceModel {
     // A new subscription can start at a lower log index than the device's login entry. If the device's delivery
     // position (`cursor`) is still at that entry, move it back, so that the subscription gets the messages in between.
     const lastLogin = user.windows.at(-1)!.after
-    if (
-      isNew &&
-      place < user.cursor &&
-      user.cursor === lastLogin &&
-      (lastLogin === user.since || hadNoFilters)
-    ) {
+    const isAtLogin = hadNoFilters
+      ? user.cursor === pendingWindows(user)[0]?.after
+      : user.cursor === lastLogin && lastLogin === user.since
+    if (isNew && place < user.cursor && isAtLogin) {
       user.rewoundFrom = user.cursor
       user.cursor = place
       for (const connection of user.connections) connection.from = Math.min(connection.from, place)

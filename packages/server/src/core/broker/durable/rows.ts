@@ -141,16 +141,15 @@ export function heldStart({ durable, held }: Pick<PresenceRow, 'durable' | 'held
  * that cursor. When a partition heals, that login may be ordered after messages that the subscription should get, and
  * the cursor would skip them.
  *
- * The login may have ended, if its server was declared gone during the partition. The row then looks the same as after
- * a later login that received nothing, so the cursor moves only if the device has no other durable filter, whose
- * messages would be repeated. With the offline policy `all`, broadcasts may be duplicated, which is preferable to a
- * loss.
+ * The login may have ended, if the device reconnected or its server was declared gone during the partition. The row
+ * then looks the same as after a later login that received nothing, so the cursor moves only if the device has no other
+ * durable filter, whose messages would be repeated. With the offline policy `all`, broadcasts may be duplicated, which
+ * is preferable to a loss.
  */
 function knownSince(row: PresenceRow, after: LogIndex): PresenceRow {
   const { cursor, windows, connections, durable } = row
-  const [first, ...others] = windows
-  const isAtFirstLogin =
-    first?.[0] === cursor && (first[1] === openEnd || durable === undefined) && others.length === 0
+  const [first] = windows
+  const isAtFirstLogin = first?.[0] === cursor && (first[1] === openEnd || durable === undefined)
   if (after >= cursor || !isAtFirstLogin) return row
   return {
     ...row,
