@@ -81,3 +81,25 @@ test('the history writer examines an unchanged offline session only once', (t) =
   sessions.update(last())
   t.deepEqual([...visited], ['k7'])
 })
+
+test("when a server's watermark moves, the history writer examines only the sessions that share it", (t) => {
+  const { table, filters, sessions, log, connect, last } = fixture()
+  const follow = (server: number, key: string) => {
+    const own = { key, stamp: table.sessions.get(key)!.stamp }
+    log(server, { ...own, does: 'progress', mark: last(), acknowledged: [], assigned: [], follows: true })
+  }
+  for (let k = 0; k < 100; k++) connect(k % 2, `k${k}`)
+  follow(0, 'k0')
+  sessions.update(last())
+  const visited = new Set<string>()
+  const markOf = table.markOf.bind(table)
+  table.markOf = (key) => (visited.add(key), markOf(key))
+  follow(1, 'k7')
+  const end = last()
+  sessions.update(end)
+  t.true(filters.has('t/k7'))
+  log(1, { does: 'watermark', mark: end })
+  sessions.update(end)
+  t.false(filters.has('t/k7'))
+  t.deepEqual([...visited], ['k7'])
+})

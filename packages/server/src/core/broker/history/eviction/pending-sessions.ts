@@ -19,11 +19,11 @@ export class PendingSessions {
    */
   #ahead = new DeadlineQueue<string>()
   /**
-   * A server logs one acknowledged position for all its up-to-date MQTT sessions. This string lists the positions that
-   * lie before the end of the history, whose sessions need stored messages. When it changes, all sessions are
-   * rechecked.
+   * A server logs one acknowledged position for all its up-to-date MQTT sessions. These are the positions, by server,
+   * that lie before the end of the history, so that their sessions may need stored messages. When one changes, the
+   * sessions that share it are rechecked.
    */
-  #passed = ''
+  #passed = new Map<string, LogIndex>()
   #upTo: LogIndex = 0
 
   constructor(
@@ -44,25 +44,30 @@ export class PendingSessions {
   }
 
   #takeChanged(upTo: LogIndex): Iterable<string> {
-    const passed = this.table
-      .all('', 'm')
-      .filter(([, watermark]) => watermark < upTo)
-      .join()
-    const changed = passed === this.#passed ? this.#changed : undefined
-    const hasReceded = upTo < this.#upTo
+    const { table } = this
+    const [changed, before, hasReceded] = [this.#changed, this.#passed, upTo < this.#upTo]
+    const passed = new Map(table.all('', 'm').filter(([, watermark]) => watermark < upTo))
     this.#changed = new Set()
     this.#passed = passed
     this.#upTo = upTo
-    if (changed !== undefined) return hasReceded ? new Set([...changed, ...this.#listed]) : changed
-    this.#ahead = new DeadlineQueue()
-    return new Set([...this.#listed, ...this.table.sessions.keys()])
+    if (changed === undefined) {
+      this.#ahead = new DeadlineQueue()
+      return new Set([...this.#listed, ...table.sessions.keys()])
+    }
+    const servers = [...before.keys(), ...passed.keys()]
+    const moved = new Set(servers.filter((server) => before.get(server) !== passed.get(server)))
+    if (moved.size > 0)
+      for (const [key, { home }] of table.sessions)
+        if (moved.has(home) && table.get(key, 'p')?.follows === true) changed.add(key)
+    return hasReceded ? new Set([...changed, ...this.#listed]) : changed
   }
 
   #visit(key: string, upTo: LogIndex): void {
     const { table } = this
     const mark = table.markOf(key)
     const waits = mark < upTo
-    const isCovered = table.get(key, 'p')?.follows === true && this.#passed === ''
+    const isCovered =
+      table.get(key, 'p')?.follows === true && !this.#passed.has(table.sessions.get(key)?.home ?? '')
     this.#ahead.set(key, waits || isCovered ? Infinity : mark)
     if (waits) this.#listed.add(key)
     else if (!this.#listed.delete(key)) return
