@@ -6,6 +6,7 @@
 import type { StoreChange } from '@jwp/server/core'
 import type { ChangeGroup } from './change-bytes.js'
 import type { ChangeWriter } from './change-writer.js'
+import { CheckpointPace } from './checkpoint-pace.js'
 import type { Eraser } from './eraser.js'
 import type { Journal } from './journal.js'
 
@@ -25,6 +26,7 @@ export class ChangeKeeper {
   /** The checkpoint in progress, which writes the other journal file's changes to the tables. */
   #writing: Promise<void> | undefined
   #failure: Error | undefined
+  readonly #pace = new CheckpointPace()
 
   /** @param onIdle called when a checkpoint has ended and erasing dropped entries needs another one */
   constructor(
@@ -110,12 +112,14 @@ export class ChangeKeeper {
 
   async #checkpoint(groups: readonly ChangeGroup[]): Promise<void> {
     const { isDue } = this.eraser
-    if (groups.length > 0) await this.writer.write(groups, this.journal.number)
-    if (isDue) await this.eraser.step()
+    if (groups.length > 0) await this.writer.write(groups, this.journal.number, this.#pace)
+    if (isDue) await this.eraser.step(this.#pace)
   }
 
   async #settle(): Promise<void> {
+    this.#pace.isUrgent = true
     await this.#writing
+    this.#pace.isUrgent = false
     if (this.#failure !== undefined) throw this.#failure
   }
 }

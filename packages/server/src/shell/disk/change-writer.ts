@@ -1,9 +1,9 @@
 /** Writes changes to the LMDB tables, one transaction per checkpoint. It tracks the tables' layout in memory. */
-import { setImmediate } from 'node:timers/promises'
 import { levelNeededBy } from '@jwp/protocol'
 import type { BaseAdvance, StoreChange, StoredBase, StoredTable } from '@jwp/server/core'
 import { nodePlatform } from '../platform.js'
 import type { ChangeGroup } from './change-bytes.js'
+import { CheckpointPace } from './checkpoint-pace.js'
 import type { LogBlocks } from './log-blocks.js'
 import type { OtherBlocks } from './other-blocks.js'
 import type { ProjectionStore } from './projection-store.js'
@@ -53,12 +53,12 @@ export class ChangeWriter {
    * Writes all changes atomically, in one transaction.
    * @param number the number of the last journal write that they cover
    */
-  async write(groups: readonly ChangeGroup[], number: number): Promise<void> {
+  async write(groups: readonly ChangeGroup[], number: number, pace = new CheckpointPace()): Promise<void> {
     // Use an lmdb child transaction, which can stay open while the event loop runs, and is rolled back if it fails
     // midway. An lmdb batch would block the event loop, and there may be a million rows.
     try {
       await this.tables.root.childTransaction(async () => {
-        for (const _ of this.#writeInSteps(groups, number)) await setImmediate()
+        for (const _ of this.#writeInSteps(groups, number)) await pace.pause()
       })
     } catch (error) {
       throw await reasonOf(error)
@@ -66,7 +66,7 @@ export class ChangeWriter {
     this.shape.log.committed(groups.findLast(({ changes }) => changes.length > 0)?.changes.at(-1)?.number)
   }
 
-  /** Writes the changes as it is iterated, and yields after every `changesAtOnce` changes or `rowsAtOnce` rows. */
+  /** Writes the changes as it is iterated. Yields after a drop, `changesAtOnce` changes or `rowsAtOnce` rows. */
   *#writeInSteps(groups: readonly ChangeGroup[], number: number): Generator<void> {
     const { log, queue } = this.shape
     const before = log.end
@@ -74,7 +74,7 @@ export class ChangeWriter {
     for (const { changes, contacts } of groups) {
       for (const change of changes) {
         yield* this.#apply(change)
-        if (++written % changesAtOnce === 0) yield
+        if (++written % changesAtOnce === 0 || change.drop !== undefined) yield
       }
       if (contacts !== undefined) this.#facts.set('contacts', contacts)
     }

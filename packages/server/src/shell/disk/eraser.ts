@@ -3,6 +3,7 @@
  * both journal files and the unused bytes of `data.mdb`, in steps that each run between two checkpoints.
  */
 import { join } from 'node:path'
+import type { CheckpointPace } from './checkpoint-pace.js'
 import { journalFiles, type Journal } from './journal.js'
 import { LmdbPages } from './lmdb-pages.js'
 import { overwrite, type ByteRange } from './overwrite.js'
@@ -61,23 +62,23 @@ export class Eraser {
    * Runs one step. Call only after a checkpoint that began while a step was due.
    * @throws DamagedData, or a system error
    */
-  async step(): Promise<void> {
+  async step(pace: CheckpointPace): Promise<void> {
     if (!this.#isInRound) {
       this.#isRequested = false
       this.#journalsLeft = journalFiles.length
       this.#nextPage = 0
     }
     if (this.#journalsLeft > 0) {
-      await this.#needs.journal.wipeIdleFile()
+      await this.#needs.journal.wipeIdleFile(pace)
       this.#journalsLeft--
-    } else this.#nextPage = await this.#erasePages(this.#nextPage!)
+    } else this.#nextPage = await this.#erasePages(this.#nextPage!, pace)
   }
 
   get #isInRound(): boolean {
     return this.#journalsLeft > 0 || this.#nextPage !== undefined
   }
 
-  async #erasePages(from: number): Promise<number | undefined> {
+  async #erasePages(from: number, pace: CheckpointPace): Promise<number | undefined> {
     const { folder, sync, endOldReads } = this.#needs
     const path = join(folder, 'data.mdb')
     await endOldReads()
@@ -85,7 +86,7 @@ export class Eraser {
     let ranges: ByteRange[] = []
     try {
       if (this.#unused?.txnId !== file.metas[0].txnId) {
-        const unused = await unusedBytesOf(file, this.#unused?.txnId ?? 0)
+        const unused = await unusedBytesOf(file, this.#unused?.txnId ?? 0, pace)
         ranges = [...unused.slack]
         this.#unused = { ...unused, slack: [] }
       }
@@ -99,7 +100,7 @@ export class Eraser {
       ranges.push([page * pageBytes, (page + 1) * pageBytes])
       page = isUsed.indexOf(0, page + 1)
     }
-    await overwrite(path, ranges, sync)
+    await overwrite(path, ranges, sync, pace)
     return page === -1 ? undefined : page
   }
 }

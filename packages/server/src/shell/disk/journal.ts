@@ -22,6 +22,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { flushFolderSync } from '@jwp/transport/internal'
 import { groupFrom, partsOf, type ChangeGroup } from './change-bytes.js'
+import type { CheckpointPace } from './checkpoint-pace.js'
 import { frameHeadBytes, framesAfter, sealAfter, sealFrame, type FramesFile } from './journal-frame.js'
 import { overwrite } from './overwrite.js'
 import { DamagedData } from './record.js'
@@ -116,10 +117,10 @@ export class Journal {
   }
 
   /** Overwrites the frames in the inactive journal file. They must already be checkpointed. */
-  async wipeIdleFile(): Promise<void> {
+  async wipeIdleFile(pace?: CheckpointPace): Promise<void> {
     const { path, lazyHandle, seed } = this.#files[1 - this.#current]!
     writeSync(lazyHandle, sealAfter(this.#number, seed), 0, frameHeadBytes, framesFrom)
-    await overwrite(path, [[framesFrom + frameHeadBytes, Infinity]], this.#sync)
+    await overwrite(path, [[framesFrom + frameHeadBytes, Infinity]], this.#sync, pace)
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Finds the bytes of an LMDB file that belong to no row. They hold what has been deleted. */
-import { setImmediate } from 'node:timers/promises'
+import type { CheckpointPace } from './checkpoint-pace.js'
 import { pageHeadBytes, type LmdbPages } from './lmdb-pages.js'
 import { isZero, type ByteRange } from './overwrite.js'
 import { DamagedData } from './record.js'
@@ -20,7 +20,11 @@ export interface UnusedBytes {
  * @param cleanUpTo pages written by transactions up to this one are already erased
  * @throws DamagedData, since a row that a corrupt page hides is not unused
  */
-export async function unusedBytesOf(file: LmdbPages, cleanUpTo: number): Promise<UnusedBytes> {
+export async function unusedBytesOf(
+  file: LmdbPages,
+  cleanUpTo: number,
+  pace: CheckpointPace,
+): Promise<UnusedBytes> {
   const { pageBytes, pageCount } = file
   const [{ txnId, free, main }] = file.metas
   const tables = [...file.tablesIn(main.root).values()]
@@ -42,7 +46,7 @@ export async function unusedBytesOf(file: LmdbPages, cleanUpTo: number): Promise
         isUsed.fill(1, storage.first, end)
         if (isNew) slack.push([valueEnd, end * pageBytes])
       }
-      if (++count % pagesAtOnce === 0) await setImmediate()
+      if (++count % pagesAtOnce === 0) await pace.pause()
     }
   return { txnId, isUsed, slack }
 }
