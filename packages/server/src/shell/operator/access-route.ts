@@ -4,6 +4,7 @@ import {
   keywordOf,
   listedNames,
   listOfUsers,
+  principalText,
   readPrincipal,
   whyNoStoredPrincipal,
 } from '@jwp/protocol/internal'
@@ -19,10 +20,11 @@ export function accessRoute({ core, requests }: OperatorServer): OperatorRoute {
   const isUser = (name: string): boolean => core().inspect().user(name) !== undefined
   const principalOf = (rule: RuleChange): string => {
     const { who: typed, may, filter, verdict } = rule
-    // Earlier releases stored whatever was typed, and such a rule must remain removable.
+    // Earlier releases stored whatever was typed, and such a rule must remain removable. The search takes time
+    // for every rule, so it is left out if reading the principal would not change it.
     const isStored = (): boolean =>
       rules().some((each) => each.who === typed && each.may === may && each.filter === filter)
-    if (verdict === 'default' && isStored()) return typed
+    if (verdict === 'default' && (principalText(rule) === typed || isStored())) return typed
     const who = readPrincipal(typed, rule)
     const names = verdict === 'default' ? undefined : listedNames(typed)
     const listed = names === undefined || isUser(names.whole) ? undefined : names.parts.find(isUser)
