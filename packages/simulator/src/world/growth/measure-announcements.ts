@@ -24,7 +24,7 @@ export type Announcement = (typeof announcements)[number]
 const clientsPerServer = 3
 const forMs = 20_000
 /** Long enough for the effects of any change to die down. */
-const calmMs = 30_000
+const calmMs = 60_000
 
 export function measureAnnouncements(
   servers: number,
