@@ -1,11 +1,11 @@
 /**
- * Measures how costs scale with the cluster's size: `npm run bench -- growth [--servers 10,100,1000,10000] [--json]`.
- * Time is simulated, so one run is enough. 10,000 servers take some minutes.
+ * Measures how costs scale with the cluster's size: `npm run bench -- growth [--servers 10,100,1000] [--json]`.
+ * Time is simulated, so one run is enough. 10,000 servers take over 20 minutes, and fill Node's default heap.
  */
 import { measureChurn, measureGrowth, type ChurnFigures, type GrowthFigures } from '@jwp/simulator/world'
 import { nodePlatform } from '@jwp/simulator'
 
-const sizes = [10, 100, 1_000, 10_000]
+const sizes = [10, 100, 1_000]
 const churns = [
   { servers: 100, maxChildren: [2, 3, 8] },
   { servers: 1_000, maxChildren: [2, 3, 8] },
@@ -21,7 +21,7 @@ export function runGrowth(argv: readonly string[]): void {
   const asked = argv[argv.indexOf('--servers') + 1]
   const chosen = argv.includes('--servers') && asked !== undefined ? asked.split(',').map(Number) : sizes
   if (chosen.some((servers) => !Number.isSafeInteger(servers) || servers < 2)) {
-    process.stderr.write('usage: npm run bench -- growth [--servers 10,100,1000,10000] [--json]\n')
+    process.stderr.write('usage: npm run bench -- growth [--servers 10,100,1000] [--json]\n')
     process.exit(2)
   }
   const say = (what: string): void => void process.stderr.write(`${what}…\n`)
