@@ -364,3 +364,29 @@ for (const willText of [undefined, 'offline'])
     )
     t.is(named('new').connections.length, 1, 'its first CONNECT is accepted')
   })
+
+/** The defaults, instead of the simulator's shorter timers. */
+const realGrace = { timing: { movedWithinMs: 10_000, rollCallAfterMs: 500 } }
+const sharing = [
+  reader('near', '$share/g/data/#'),
+  reader('far', '$share/g/data/#', { servers: ['s2'], acknowledgesWithinMs: 200 }),
+  writer('writer', healthy, 'data/jobs', 25),
+]
+
+test('a member of a shared subscription keeps its messages if its server is declared lost and soon rejoins', (t) => {
+  const { violations, got, sent, whenMs } = run(
+    sharing,
+    [{ kind: 'pause', atMs: 3_000, forMs: 2_200, target: { part: 'named', name: 's2' } }],
+    realGrace,
+  )
+  t.deepEqual(violations, [])
+  t.true(whenMs('orphaned') > 5_000)
+  t.deepEqual([...got('near'), ...got('far')].sort(), sent('writer').sort())
+})
+
+test("the messages of a crashed server's member reach another member within 3 s", (t) => {
+  const { got, named } = run(sharing, [crash(3_000)], { ...realGrace, harmMs: 6_000, healWithinMs: 0 })
+  const early = named('writer').outbound.all.slice(0, 100)
+  const delivered = new Set([...got('near'), ...got('far')])
+  t.is(early.filter(({ text }) => delivered.has(text)).length, 100)
+})

@@ -24,6 +24,8 @@ const lossesEveryMs = 1_000
  * reconnect.
  */
 const graceOf: Readonly<Record<Absence, number>> = { moved: 1, 'server-lost': 0.5, disconnected: 0.2 }
+/** The same for an MQTT member, which has no generation. It returns only if its own server rejoins the tree. */
+const rejoinGrace = 0.2
 /**
  * The longest backoff in a group with unlimited attempts. Devices lose connections often, and MQTT expects a prompt
  * resend.
@@ -176,8 +178,8 @@ export class Dispatcher {
     for (const [key, member] of members) {
       if (member.away === undefined) continue
       if (!this.#absentMs.has(member)) this.#absentMs.set(member, time.nowMs)
-      const dueMs =
-        this.#absentMs.get(member)! + Math.ceil(graceOf[member.away] * options.timing.movedWithinMs)
+      const grace = member.generation === undefined ? rejoinGrace : graceOf[member.away]
+      const dueMs = this.#absentMs.get(member)! + Math.ceil(grace * options.timing.movedWithinMs)
       if (dueMs > time.nowMs) this.#scheduleDispatch(id, dueMs)
       else this.#log({ does: 'release', group: id, term: this.#term!, key })
     }

@@ -104,9 +104,8 @@ export class Members implements SessionListener {
       ++this.#serial,
     )
     membership.before = groups.all.get(membership.group)?.row
-    const { session } = client
-    if (request.consumer !== undefined && session !== undefined && levelGate.open(levelFive) === undefined)
-      membership.consumer = `${request.consumer.number} ${session.publisher}`
+    const consumer = this.#consumerOf(membership)
+    if (consumer !== undefined && levelGate.open(levelFive) === undefined) membership.consumer = consumer
     add(this.#byGroup, membership.group, membership)
     add(this.#byClient, client.id, membership)
     this.#logJoin(membership)
@@ -146,8 +145,10 @@ export class Members implements SessionListener {
       isMoving === true || (isEnding === true && isReset !== true && this.needs.role.isLeaving)
     const hasLoggedOut = isEnding === false
     const absence = isPlanned ? 'moved' : hasLoggedOut ? undefined : 'disconnected'
-    for (const each of this.#byClient.get(id) ?? [])
-      this.leave(each, { isLost: !isPlanned, away: each.consumer === undefined ? undefined : absence })
+    for (const each of this.#byClient.get(id) ?? []) {
+      const canResume = each.consumer !== undefined && each.request.consumer !== undefined
+      this.leave(each, { isLost: !isPlanned, away: canResume ? absence : undefined })
+    }
   }
 
   /** Call after each turn's entries have been applied. */
@@ -337,7 +338,7 @@ export class Members implements SessionListener {
       username,
       rules: expandedRules(client.member!),
       capacity,
-      ...(consumer !== undefined && { consumer, generation: request.consumer!.generation }),
+      ...(consumer !== undefined && { consumer, generation: request.consumer?.generation }),
       at,
     })
     this.#due.add(membership)
@@ -350,6 +351,15 @@ export class Members implements SessionListener {
 
   #watch({ renewedMs, request: { leaseMs = Infinity } }: Membership): void {
     this.#timeoutMs = Math.min(this.#timeoutMs, renewedMs + leaseMs)
+  }
+
+  /**
+   * The id under which an absent member can reclaim its jobs. An MQTT member cannot resume on another connection, but
+   * it outlives a broken link between its server and the tree.
+   */
+  #consumerOf({ client: { session }, request, serial }: Membership): string | undefined {
+    if (request.lifetime === 'shared') return `${serial} ${this.needs.self.publisher}`
+    return request.consumer && session && `${request.consumer.number} ${session.publisher}`
   }
 
   #keyOf({ serial }: Membership): string {

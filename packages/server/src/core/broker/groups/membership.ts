@@ -38,7 +38,7 @@ export class Membership {
   pending = noWait
   /** The login's ACLs at the member's last `join`. */
   rules: readonly SessionRule[] | undefined
-  /** The member's consumer id in the groups table. Undefined if it cannot resume. */
+  /** The member's consumer id in the groups table. Undefined if it cannot reclaim its jobs. */
   consumer: string | undefined
   /** The group's row at the time when the member asked to join. */
   before: GroupRow | undefined

@@ -82,7 +82,7 @@ export interface MemberRow {
   readonly capacity: number
   /**
    * Identifies the consumer across connections. Its membership with the highest generation holds the jobs. Feature
-   * level 5.
+   * level 5. An MQTT member has an id per membership, and no generation.
    */
   readonly consumer?: string | undefined
   readonly generation?: number | undefined
