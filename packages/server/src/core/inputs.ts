@@ -28,7 +28,13 @@ export type ServerInput =
   /** Sent once, before any other input. */
   | { readonly type: 'start' }
   /** The deadline from `nextDeadlineMs` has passed. */
-  | { readonly type: 'tick' }
+  | {
+      readonly type: 'tick'
+      /** Input that arrived after this time may still be unread. Default: all input has been read. */
+      readonly readUpToMs?: number
+    }
+  /** Sends the heartbeats that are due. A busy process uses this between other inputs, while its timers cannot fire. */
+  | { readonly type: 'send-heartbeats' }
   /**
    * Sent after each burst of inputs. Flushes the batched output: replication messages for each link, and deliveries for
    * clients.

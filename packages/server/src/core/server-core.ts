@@ -220,7 +220,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'start':
         return start(components)
       case 'tick':
-        return components.turn.tick()
+        return components.turn.tick(input.readUpToMs)
+      case 'send-heartbeats':
+        return components.liveness.sendDue()
       case 'turn-ended':
         return components.turn.end()
       case 'link-accepted':
@@ -358,6 +360,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 function noteInput(turnChanges: TurnChanges, input: ServerInput): void {
   switch (input.type) {
     case 'tick':
+    case 'send-heartbeats':
     case 'turn-ended':
     case 'link-progress':
     case 'stored':

@@ -67,9 +67,9 @@ export class Turn {
     while (commit.applied < commit.index) this.#applyCommitted()
   }
 
-  tick(): void {
+  tick(readUpToMs?: number): void {
     const { time, turnChanges, linkRouter, timed } = this.needs
-    linkRouter.tick()
+    linkRouter.tick(readUpToMs)
     if (!turnChanges.has && time.nowMs < this.#othersDeadlineMs()) return
     turnChanges.note()
     for (const component of timed) component.tick?.()

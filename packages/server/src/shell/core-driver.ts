@@ -1,6 +1,9 @@
 /**
  * Drives the core: passes it each input with the current time, runs its timers, and signals the end of each event-loop
  * turn. A turn's output leaves as one batch per receiver.
+ *
+ * Thousands of clients that connect or disconnect at once can stretch a turn beyond the heartbeat timeout. So a long
+ * turn sends heartbeats between its inputs, and a link times out only once its socket has been read after the deadline.
  */
 import { nodeAlarmClock, steadyUnixMs } from '@jwp/lines'
 import { MachineDriver, type Machine } from '@jwp/protocol'
@@ -16,7 +19,8 @@ export interface CoreDriverHandlers {
   readonly execute: (effects: readonly ServerEffect[]) => void
   /** Called when a deadline has passed, just before the core gets its `tick`. */
   readonly beforeTick: () => void
-  readonly turnEnded: () => void
+  /** Sends the links' buffered messages. Called at the end of a turn, and at intervals during a long one. */
+  readonly flushLinks: () => void
   /** The core threw on the input of one client. That client is closed: its retries must not end one server after another. */
   readonly clientFailed: (error: unknown) => void
   /** The core threw on any other input: better no server than one whose state is wrong. The cluster heals without it. */
@@ -34,12 +38,21 @@ export class CoreDriver {
   readonly #driver: MachineDriver<ServerInput, ServerEffect>
   /** How far the wall clock was ahead of the core's monotonic time, as last reported to the core. */
   #wallClockAheadMs = 0
+  readonly #flushLinks: () => void
+  #flushDueMs = Infinity
+  #inputMs = 0
+  #tickMs = 0
 
   constructor(options: ServerOptions, handlers: CoreDriverHandlers) {
     this.core = new ServerCore(options, nodePlatform)
+    this.#flushLinks = () => {
+      this.#flushDueMs = this.#inputMs + options.timing.heartbeatEveryMs / 2
+      handlers.flushLinks()
+    }
     const machine: Machine<ServerInput, ServerEffect> = {
       nextDeadlineMs: () => this.core.nextDeadlineMs(),
       handle: (input, nowMs) => {
+        this.#inputMs = nowMs
         try {
           return this.core.handle(input, nowMs)
         } catch (error) {
@@ -54,7 +67,9 @@ export class CoreDriver {
       execute: handlers.execute,
       due: () => {
         handlers.beforeTick()
-        this.handle({ type: 'tick' })
+        // A deadline that stays overdue gets another tick as soon as the event loop has read the sockets.
+        this.handle({ type: 'tick', readUpToMs: this.#tickMs })
+        this.#tickMs = this.#inputMs
       },
       failed: handlers.failed,
       turns: {
@@ -63,13 +78,16 @@ export class CoreDriver {
         begins: () => {
           this.#checkWallClock()
         },
-        ended: handlers.turnEnded,
+        ended: this.#flushLinks,
       },
     })
   }
 
   readonly handle = (input: ServerInput): void => {
     this.#driver.handle(input)
+    if (this.#inputMs < this.#flushDueMs) return
+    this.#driver.handle({ type: 'send-heartbeats' })
+    this.#flushLinks()
   }
 
   stop(): void {

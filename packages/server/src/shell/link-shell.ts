@@ -112,7 +112,7 @@ export class LinkShell {
     link.close()
   }
 
-  /** Sends the buffered messages, at the end of a turn. */
+  /** Sends the buffered messages. */
   flush(): void {
     for (const link of this.#unflushed) link.flush()
     this.#unflushed.clear()

@@ -357,7 +357,7 @@ class ServerShell implements RunningServer {
         beforeTick: () => {
           this.#links.reportProgress()
         },
-        turnEnded: () => {
+        flushLinks: () => {
           this.#links.flush()
         },
         clientFailed: this.#logClientError,

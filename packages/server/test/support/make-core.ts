@@ -32,19 +32,18 @@ export interface CoreOptions extends Partial<Omit<ServerOptions, 'timing' | 'lim
   readonly limits?: Partial<Limits>
 }
 
-export function makeCore({ timing, limits, ...options }: CoreOptions = {}, on = platform): ServerCore {
-  return new ServerCore(
-    {
-      self: address('me'),
-      incarnation: '1',
-      remote: undefined,
-      contacts: [],
-      clock,
-      seed: 1,
-      ...options,
-      timing: { ...defaultTiming, ...timing },
-      limits: { ...defaultLimits, ...limits },
-    },
-    on,
-  )
+export const coreOptions = ({ timing, limits, ...options }: CoreOptions = {}): ServerOptions => ({
+  self: address('me'),
+  incarnation: '1',
+  remote: undefined,
+  contacts: [],
+  clock,
+  seed: 1,
+  ...options,
+  timing: { ...defaultTiming, ...timing },
+  limits: { ...defaultLimits, ...limits },
+})
+
+export function makeCore(options: CoreOptions = {}, on = platform): ServerCore {
+  return new ServerCore(coreOptions(options), on)
 }

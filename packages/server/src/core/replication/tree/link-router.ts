@@ -73,8 +73,8 @@ export class LinkRouter {
     if (peer !== undefined) peer.blockedSinceMs = blocked ? this.needs.time.nowMs : undefined
   }
 
-  tick(): void {
-    for (const { link, why } of this.needs.liveness.tick()) {
+  tick(readUpToMs?: number): void {
+    for (const { link, why } of this.needs.liveness.tick(readUpToMs)) {
       const peer = this.needs.links.get(link)
       if (peer !== undefined) this.#drop(peer, why)
     }

@@ -158,14 +158,17 @@ export class Liveness implements TreeListener {
     this.needs.turnChanges.note()
   }
 
-  /** Sends due heartbeats and returns the links that have timed out. */
-  tick(): { link: LinkId; why: string }[] {
+  /**
+   * Sends due heartbeats and returns the links that have timed out.
+   * @param readUpToMs silence counts only up to this time, since later input may be waiting in the sockets
+   */
+  tick(readUpToMs = this.needs.time.nowMs): { link: LinkId; why: string }[] {
     const { time, links } = this.needs
     const maxIdleMs = this.#maxIdleMs()
     const lost: { peer: PeerLink; why: string }[] = []
     let isBeatDue = false
     for (const peer of links.all()) {
-      if (time.nowMs - peer.heardMs >= this.#timeoutMs(peer)) lost.push({ peer, why: 'silent for too long' })
+      if (readUpToMs - peer.heardMs >= this.#timeoutMs(peer)) lost.push({ peer, why: 'silent for too long' })
       else if (time.nowMs - (peer.blockedSinceMs ?? Infinity) >= writeTimeoutMs)
         lost.push({ peer, why: `accepted no data for ${writeTimeoutMs / 1_000} s` })
       else if (isTreeLink(peer) && time.nowMs >= this.#beatDueMs(peer, maxIdleMs)) isBeatDue = true
@@ -176,6 +179,10 @@ export class Liveness implements TreeListener {
         lost.map(({ peer }) => peer),
       )
     return lost.map(({ peer, why }) => ({ link: peer.link, why }))
+  }
+
+  sendDue(): void {
+    this.#sendDueWithin(0)
   }
 
   /** Batches heartbeats into one wakeup, here and at the neighbours. @param ahead in heartbeat intervals */
