@@ -31,6 +31,7 @@ export class Connecting implements Holder {
   /** The deadline of the wait for the session's previous connection; undefined when not waiting. */
   deadlineMs: number | undefined
   #pending = noWait
+  #loggedMs = Infinity
   #lossTest: (() => boolean | undefined) | undefined
   private readonly member: Member
   readonly #isNewId: boolean
@@ -66,6 +67,17 @@ export class Connecting implements Holder {
 
   get awaitsMerge(): boolean {
     return !this.packet.cleanStart && this.needs.progressMerge.holds(this.key)
+  }
+
+  /**
+   * Whether the session has had a newer connection while this one waited for the log, as in a partition. Its client has
+   * probably moved on, so logging it again would disconnect that client and repeat the will.
+   */
+  get isSuperseded(): boolean {
+    const { persistent, time } = this.needs
+    return (
+      time.nowMs - this.#loggedMs > handoverMs && (persistent.sessions.get(this.key)?.stamp ?? 0) > this.stamp
+    )
   }
 
   begin(): Rejection | undefined {
@@ -157,6 +169,7 @@ export class Connecting implements Holder {
         reason,
       })
     this.stamp = stamp
+    this.#loggedMs = this.needs.time.nowMs
     this.#step = 'logging'
     this.#lossTest = undefined
     this.#pending = sessionOperations.add({

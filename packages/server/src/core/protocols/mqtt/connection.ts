@@ -28,7 +28,7 @@ import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
 import type { Statistics } from './statistics.js'
-import { SessionOwnership } from './session-ownership.js'
+import { SessionOwnership, takenOver } from './session-ownership.js'
 import { appended } from '../../base/appended.js'
 
 /**
@@ -314,8 +314,10 @@ export class Connection {
   /** Continues the login, and runs the deferred requests that are ready. */
   #prepare(): void {
     if (this.#isQueued && !this.#isOver) this.#begin(this.connecting!)
-    if (!this.#isOver && !this.#isQueued && this.session === undefined && this.connecting?.advance() === true)
-      this.#accept(this.connecting)
+    if (!this.#isOver && !this.#isQueued && this.session === undefined) {
+      if (this.connecting?.isSuperseded === true) this.close(takenOver)
+      else if (this.connecting?.advance() === true) this.#accept(this.connecting)
+    }
     const { session } = this
     if (this.#isOver || session === undefined) return
     const overLimit = this.#hasAliases ? this.memory.countAliases() : undefined

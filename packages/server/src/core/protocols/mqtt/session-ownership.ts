@@ -14,7 +14,10 @@ import { levelFive } from '../../broker/common/level-five.js'
 /** How long a client that must reconnect after a merge may take to acknowledge what it has been sent. */
 const settleWithinMs = 30_000
 
-const takenOver: Rejection = { reason: reasons.takenOver, info: 'another connection has this client id' }
+export const takenOver: Rejection = {
+  reason: reasons.takenOver,
+  info: 'another connection has this client id',
+}
 const ended: Rejection = {
   cause: 'unknown',
   reason: reasons.unspecified,
