@@ -207,10 +207,7 @@ export class PersistentSessions extends SessionRows {
     }
     if (operation.does === 'move') return this.#move(operation, at)
     if (operation.does === 'watermark') return this.#watermark(operation, at)
-    if (operation.does === 'connect' && operation.isAgain !== true) this.unannounced.connected(key, stamp)
-    else if (operation.does === 'end' && operation.isUnanswered === true)
-      this.unannounced.endedUnanswered(key, stamp)
-    else if (operation.does !== 'progress') this.unannounced.forget(key)
+    this.unannounced.note(operation)
     if (operation.does === 'connect')
       return operation.isAgain === true ? this.#rejoin(operation, at) : this.#connect(operation, at)
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['w', stamp], undefined)
@@ -245,9 +242,10 @@ export class PersistentSessions extends SessionRows {
         return isHolder ? this.#forgetPrevious(index, key, row) : undefined
       case 'end':
         if (operation.reason === 'session-deleted') this.onDeleted(key, stamp)
-        if (isHolder && row.endedAt === undefined)
+        if (isHolder && row.endedAt === undefined) {
           this.#end(at, key, { ...row, expiryMs: operation.expiryMs }, operation.reason)
-        else if (row.previous === stamp) this.#forgetPrevious(index, key, row)
+          if (operation.reason === 'messages-missed') this.unannounced.lost(key)
+        } else if (row.previous === stamp) this.#forgetPrevious(index, key, row)
         return
       case 'lose':
         if (!(isHolder && row.endedAt === undefined && operation.term === entry.epoch)) return
