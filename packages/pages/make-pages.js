@@ -63,6 +63,7 @@ const idle = {
   'server/dist/core/broker/delivery/replays': 'Replays',
   'server/dist/core/broker/groups/groups': 'Groups',
   'server/dist/core/broker/groups/dispatcher': 'Dispatcher',
+  'server/dist/core/broker/groups/finished-jobs': 'FinishedJobs',
   'server/dist/core/broker/groups/members': 'Members',
   'server/dist/core/broker/groups/consumers': 'Consumers',
   'server/dist/core/broker/groups/group-changes': 'GroupChanges',
@@ -93,11 +94,11 @@ const idle = {
 }
 const usageFile = '../server/dist/core/broker/quotas/usage.js'
 const voidsFile = '../server/dist/core/broker/common/voids.js'
-const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Voids()
+const idleMembers = `count = 0; readyAtMs = 0; judged = {}; sessions = new Map(); voids = new Voids()
   usage = Object.fromEntries(['count', 'stored', 'live', 'ids', 'memory'].map((name) => [name, new Usage()]))
   owns() { return false } has() { return false } decide() { return false } isOwnerServer() { return false }
   ownerServers() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
-  ask() { return 'all servers are full, try again later' }`
+  entries() { return [] } ask() { return 'all servers are full, try again later' }`
 
 /**
  * Generates the stub for idle components. Methods default to no-ops, and their names come from the real classes so that

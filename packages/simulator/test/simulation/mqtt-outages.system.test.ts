@@ -390,3 +390,53 @@ test("the messages of a crashed server's member reach another member within 3 s"
   const delivered = new Set([...got('near'), ...got('far')])
   t.is(early.filter(({ text }) => delivered.has(text)).length, 100)
 })
+
+// The noise gives the other side the longer log.
+for (const [title, side, other] of [
+  ['one server', ['s2'], healthy],
+  ['a root and its child', healthy, ['s2']],
+] as const)
+  for (const members of [['worker'], ['worker', 'remote']])
+    test(`after a merge of ${title}, their finished jobs do not return to ${members.join(' or ')}`, (t) => {
+      const { violations, got, sent } = run(
+        [
+          ...members.map((name, k) =>
+            reader(name, '$share/g/data/#', { servers: k === 0 ? [side.at(-1)!] : [...other] }),
+          ),
+          writer('writer', [side[0]], 'data/jobs', 200, { startAtMs: 6_000 }),
+          writer('second', [side[0]], 'data/more', 330, { startAtMs: 6_000 }),
+          writer('noise', [...other], 'noise', 10),
+        ],
+        [cut(8_000)],
+      )
+      t.deepEqual(violations, [])
+      t.true(got('worker').length > 15)
+      t.deepEqual(members.flatMap(got).sort(), [...sent('writer'), ...sent('second')].sort())
+    })
+
+test('a backlog from before a partition is not delivered again if the rejoining side has finished it', (t) => {
+  const { violations, got, sent } = run(
+    [
+      reader('worker', '$share/g/data/#', { servers: ['s2'] }),
+      writer('writer', ['s2'], 'data/jobs', 200, { startAtMs: 2_000 }),
+      writer('noise', healthy, 'noise', 10),
+    ],
+    [away('worker', 1_500, 6_500), cut(6_000, 4_000)],
+  )
+  t.deepEqual(violations, [])
+  t.deepEqual(got('worker').sort(), sent('writer').sort())
+})
+
+test('jobs that the rejoining side has not finished run after the merge, as do those of another group', (t) => {
+  // The simulator's checkers assume a single shared subscription.
+  const { got, sent } = run(
+    [
+      reader('worker', '$share/g/data/#', { servers: ['s2'] }),
+      reader('other', '$share/h/data/#'),
+      writer('writer', ['s2'], 'data/jobs', 200),
+      writer('noise', healthy, 'noise', 10),
+    ],
+    [cut(8_000), away('worker', 9_200, 2_500)],
+  )
+  for (const name of ['worker', 'other']) t.deepEqual(got(name).sort(), sent('writer').sort(), name)
+})

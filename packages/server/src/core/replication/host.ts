@@ -167,6 +167,12 @@ export interface ReplicationHost {
    * publisher's last sequence number in the new log.
    */
   describeDropped(after: LogIndex): ((loggedOf: (publisher: PublisherId) => number) => unknown) | undefined
+  /** The jobs whose acknowledgements a truncation has undone, and the entries that name them in the new log. */
+  readonly finishedJobs: {
+    readonly readyAtMs: number
+    isPending(): boolean
+    entries(): Pick<PendingEntry, 'body' | 'kind'>[]
+  }
   /** The log index up to which each session has confirmed delivery. It is stored with the log, but not replicated. */
   readonly cursors: {
     readonly hasChanged: boolean

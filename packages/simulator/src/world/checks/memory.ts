@@ -119,7 +119,7 @@ export class MemoryBounds extends Checker implements Observer {
 
   /**
    * Checks that a server tracks exactly the unexpired publishers of its log. There can be at most one per server
-   * process, client session and `skip` entry, and per batch of revocations that a merge has copied.
+   * process, client session and `skip` entry, and per batch of revocations or finished jobs that a merge has copied.
    */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()
@@ -127,7 +127,7 @@ export class MemoryBounds extends Checker implements Observer {
     const named = [...numbers].filter(([, n]) => n > 0).map(([publisher]) => publisher)
     if (publishers !== named.length)
       this.#complain(server, `numbers ${publishers} publishers, its log names ${named.length}`)
-    const mergeKinds = ['skip', 'access', 'rule', 'account']
+    const mergeKinds = ['skip', 'access', 'rule', 'account', 'group']
     const ofMerges = entries.filter(
       ({ kind, publisher }) => mergeKinds.includes(kind) && publisher.includes('/'),
     )

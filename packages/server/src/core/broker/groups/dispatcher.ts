@@ -219,8 +219,8 @@ export class Dispatcher {
   /** @returns the number of jobs taken from the backlog */
   #assign(group: Group, credit: Credit, limit: number, { isSweep = false, isRevived = false }): number {
     const { log, time, quotas } = this.needs
-    const { id, row } = group
-    const { jobs, skipped, from, to, hasMore, missed } = nextJobs(this.needs, row, limit, isRevived)
+    const { id } = group
+    const { jobs, skipped, from, to, hasMore, missed } = nextJobs(this.needs, group, limit, isRevived)
     const shares = new Shares()
     for (const { index, topic } of jobs) this.#give(group, credit, shares, index, { topic, attempt: 1 })
     for (const index of skipped) shares.add(index, { end: 'skipped' })

@@ -71,6 +71,7 @@ export class Groups extends GroupRows {
   deadRevision = 0
   /** Called before an operator's deletion takes effect. */
   onDeleting: (group: Group) => void = () => undefined
+  onFinished: (operation: OperationOf<'finished'>, index: LogIndex) => void = () => undefined
 
   constructor(private readonly needs: GroupsNeeds) {
     super()
@@ -199,6 +200,7 @@ export class Groups extends GroupRows {
 
   #run(operation: Operation, at: EntryContext): void {
     if (operation.does === 'join') return this.#join(operation, at)
+    if (operation.does === 'finished') return this.onFinished(operation, at.index)
     const { index, entry } = at
     const group = this.all.get(operation.group)
     if (group === undefined || ('term' in operation && operation.term !== entry.epoch)) return
@@ -409,6 +411,12 @@ export class Groups extends GroupRows {
     }
   }
 }
+
+/** The entry that created the lease with this key. */
+export const originOfLease = (key: string): { readonly index: LogIndex; readonly epoch: string } => ({
+  index: Number.parseInt(key),
+  epoch: key.slice(key.indexOf(' ') + 1),
+})
 
 const returned = ({ indexes, attempt, isSuspect, lackedBy, isRevived }: LeaseRow): LeaseRow => ({
   indexes,

@@ -11,6 +11,8 @@ import {
 import { onlyReliable } from '../delivery/stored-backlog.js'
 import { isPastExpiry } from '../history/reading/message-expiry.js'
 import type { Picked, Reader, ReadRequest } from '../history/reading/reader.js'
+import type { Group } from './group-rows.js'
+import type { GroupParts } from './parts.js'
 import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'
 import type { HistoryParts } from '../history/parts.js'
 import { levelFive } from '../common/level-five.js'
@@ -18,8 +20,8 @@ import { levelFive } from '../common/level-five.js'
 export interface NextJobs {
   readonly jobs: readonly { readonly index: LogIndex; readonly topic: string }[]
   /**
-   * The log indexes of messages that must not become jobs: expired messages and requests, and dead letters that belong
-   * to another group of the same name.
+   * The log indexes of messages that must not become jobs: expired messages and requests, jobs that were finished before
+   * a merge, and dead letters that belong to another group of the same name.
    */
   readonly skipped: readonly LogIndex[]
   /** The search has covered the range (`from`, `to`], which contains no other jobs. */
@@ -35,24 +37,24 @@ export interface NextJobs {
 const searchBytes = 1_048_576
 
 /** Up to `limit` jobs after the cursor. @param isRevived search the requeued dead letters instead */
-export function nextJobs(needs: HistoryParts, row: GroupRow, limit: number, isRevived: boolean): NextJobs {
+export function nextJobs(needs: GroupParts, { id, row }: Group, limit: number, isRevived: boolean): NextJobs {
   const { filter, cursor, deadCursor = 0, deadUpTo = 0 } = row
   const [from, end] = isRevived ? [deadCursor, deadUpTo] : [cursor, needs.commit.applied]
   const reader = openJobs(needs, isRevived ? deadLettersOf(row) : row, from, end)
   const budget = { bytes: searchBytes }
   const jobs: NextJobs['jobs'][number][] = []
   const skipped: LogIndex[] = []
-  // Below feature level 5, older servers could not apply the root's decision to skip an expired job, so the member's
-  // server skips it instead.
-  const mayExpire = needs.clusterLevel.now >= levelFive
+  // Below feature level 5, older servers could not apply the root's decision to skip a job, so the member's server
+  // skips it instead.
+  const maySkip = needs.clusterLevel.now >= levelFive
   for (let slice; (slice = reader.next(budget, limit - jobs.length));) {
     const { run, index } = slice
     for (let k = 0; k < run.count; k++) {
       const topic = isRevived ? originalTopicOf(needs, run, k) : run.topic!
       const isOver = isRevived
         ? topic === '' || !filterMatches(filter, topic)
-        : mayExpire && hasExpired(needs, row, run, k)
-      if (isOver) skipped.push(index + k)
+        : maySkip && hasExpired(needs, row, run, k)
+      if (isOver || (maySkip && needs.finishedJobs.has(id, run, index, k))) skipped.push(index + k)
       else jobs.push({ index: index + k, topic })
     }
   }

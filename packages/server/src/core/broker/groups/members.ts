@@ -286,7 +286,7 @@ export class Members implements SessionListener {
 
   /** Gives the worker its leases, until it holds `capacity` jobs. */
   #deliverLeases(membership: Membership, group: Group, capacity: number): 'all' | 'full' | 'waiting' {
-    const { streams, time } = this.needs
+    const { finishedJobs, streams, time } = this.needs
     const { client, handed, jobs, request } = membership
     const leases = group.leasesOf(this.#keyOf(membership))
     for (const key of handed) if (!leases.has(key)) handed.delete(key)
@@ -304,7 +304,9 @@ export class Members implements SessionListener {
       if (found.missing.size > 0 && membership.rules !== client.member!.rules) this.#logJoin(membership)
       for (const [index, why] of found.missing) membership.report(key, index, why === 'purged' ? 'done' : why)
       const slices = found.slices.filter(({ run, index }) => {
-        const isOver = hasExpired(this.needs, request, run)
+        const isOver =
+          hasExpired(this.needs, request, run) ||
+          (lease.isRevived !== true && finishedJobs.has(group.id, run, index))
         if (isOver) membership.report(key, index, 'done')
         return !isOver
       })

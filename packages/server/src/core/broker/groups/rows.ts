@@ -194,6 +194,11 @@ export type Operation = { readonly group: string } & (
   | { readonly does: 'survey'; readonly term: string; readonly from: LogIndex; readonly missed: number }
   /** An operator requeues all dead letters so far. Feature level 5. */
   | { readonly does: 'revive' }
+  /**
+   * Names jobs that the rejoining side of a partition has finished, as a source and intervals of a `JobSet`. It changes
+   * no row.
+   */
+  | { readonly does: 'finished'; readonly source: string; readonly bounds: readonly number[] }
   | { readonly does: 'delete' }
 )
 
@@ -269,6 +274,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   release: record({ term: key, key }),
   survey: record({ term: key, from: count, missed: count }),
   revive: record({}),
+  finished: record({ source: text(4_096), bounds: indexes }),
   delete: record({}),
 }
 

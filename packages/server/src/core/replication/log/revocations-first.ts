@@ -4,6 +4,7 @@
  * The outbound queue is resent publisher by publisher, and a change that the log has dropped is not in it at all. So a
  * message could be logged before the revocation that preceded it. Instead, nothing is sent to the parent until the new
  * log has been applied here, since it may contain or supersede the revocation. Copies of what it lacks then go first.
+ * So does the list of jobs that this side has finished, or the root would assign their messages again.
  */
 import type { EntryRun, Lineage } from '@jwp/protocol'
 import { hasCaughtUpWith } from './caught-up.js'
@@ -57,7 +58,8 @@ export class RevocationsFirst implements TreeListener {
   parentFound({ answer }: ParentFound): void {
     if (this.needs.quarantine.isOn) this.#records = []
     else if (!this.needs.isSnapshotDue()) this.#forgetLogged()
-    this.#awaited = this.#records.length > 0 ? answer.rootLineage : undefined
+    const hasCopies = this.needs.host.finishedJobs.isPending() || this.#records.length > 0
+    this.#awaited = hasCopies ? answer.rootLineage : undefined
   }
 
   parentLost(): void {
@@ -70,19 +72,20 @@ export class RevocationsFirst implements TreeListener {
   }
 
   tick(): void {
-    if (this.#hasCaughtUp()) this.#publishCopies()
+    if (this.nextDeadlineMs() === this.needs.time.nowMs) this.#publishCopies()
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#hasCaughtUp() ? this.needs.time.nowMs : undefined
+    const { host, time } = this.needs
+    return this.#hasCaughtUp() ? Math.max(time.nowMs, host.finishedJobs.readyAtMs) : undefined
   }
 
   #publishCopies(): void {
-    const { ownEntries, publishFirst } = this.needs
+    const { host, ownEntries, publishFirst } = this.needs
     this.#awaited = undefined
     // The records stay until the copies are logged, since another parent would get the queue in its usual order.
     this.#forgetLogged()
-    const copies = this.#records.flatMap((missing) => missing())
+    const copies = [...this.#records.flatMap((missing) => missing()), ...host.finishedJobs.entries()]
     if (copies.length > 0) publishFirst(ownEntries.apart(copies))
   }
 
