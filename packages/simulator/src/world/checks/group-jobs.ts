@@ -3,7 +3,7 @@
  * Where total order is guaranteed, a job repeats only if it failed or was in flight when its member or server was lost.
  */
 import { filterMatches, type LinkId, type LogIndex, type ServerMessage } from '@jwp/protocol'
-import type { Inspection } from '@jwp/server/core'
+import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { GroupPlan } from '../plan/worker-plan.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -47,6 +47,8 @@ export class GroupJobs extends GroupOperation implements Observer {
   readonly #unlogged = new Map<ServerProcess, JobRun[]>()
   readonly #askedMs = new Map<ServerProcess, number>()
   #hasSnapshot = false
+  /** How often a root has declared a server gone, on either side of a partition. */
+  #declaredGone = 0
   #applied: LogIndex = 0
   /**
    * By id of a dead server: the cluster's applied index when that server restarted. Unsent entries on its disk can
@@ -61,6 +63,10 @@ export class GroupJobs extends GroupOperation implements Observer {
 
   serverSends(_server: ServerProcess, _link: LinkId, { type }: ServerMessage): void {
     this.#hasSnapshot ||= type === 'SNAPSHOT'
+  }
+
+  serverReports(_server: ServerProcess, { event }: ServerEvent): void {
+    if (event === 'users-gone') this.#declaredGone++
   }
 
   clientPublished(client: ClientProcess, n: number): void {
@@ -143,10 +149,12 @@ export class GroupJobs extends GroupOperation implements Observer {
           memberships.filter(({ lostAtMs }) => lostAtMs !== undefined).length,
           history.lostMembers.filter((index) => index > since).length,
         )
+        // The rejoining side's log may have dropped a server's loss, but not the dead letters that followed it.
+        const dropped = fork === undefined ? 0 : Math.max(0, this.#declaredGone - history.gone.length)
         this.#judgeDeadLetter(
           job,
           runs,
-          lost + history.gone.filter(({ index }) => index > job.index).length,
+          lost + dropped + history.gone.filter(({ index }) => index > job.index).length,
           group,
         )
       } else if (runs.some(({ outcome }) => outcome === 'done')) this.judged.done++
