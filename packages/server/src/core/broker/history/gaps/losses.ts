@@ -51,9 +51,21 @@ export class Losses {
     const end = log.at(log.base + 1)?.timestamp ?? log.lastTimestamp
     return holes.map((hole) => ({
       ...hole,
-      fromTimestamp: covered.findLast(({ to }) => to <= hole.from)?.toTimestamp ?? 0,
+      fromTimestamp: this.#timestampBelow(covered.findLast(({ to }) => to <= hole.from)),
       toTimestamp: covered.find(({ from }) => from >= hole.to)?.fromTimestamp ?? end,
     }))
+  }
+
+  /**
+   * A lower bound for the timestamps of the entries that follow this stored part of the log. If the history continues
+   * it with a branch that a merge has abandoned, its `toTimestamp` is that branch's, and may be later than theirs.
+   */
+  #timestampBelow(part: Range | undefined): Timestamp {
+    if (part === undefined) return 0
+    const isContinued = this.needs.storedHistory.coverage.some(
+      ({ epoch, from, to }) => epoch === part.epoch && from < part.to && to > part.to,
+    )
+    return isContinued ? part.fromTimestamp : part.toTimestamp
   }
 
   /** The missing ranges that no copy from another server will fill. */
