@@ -37,16 +37,18 @@ export class GroupHistory {
 
   constructor({ entries }: ShadowLog, { name, filter }: GroupPlan) {
     let id: string | undefined
+    // A group that was created on both sides of a partition has several ids.
+    const ids = new Set<string>()
     for (const [k, { kind, key, publisher, topic, body }] of entries.entries()) {
       const index = k + 1
       if (kind === 'marker') this.terms++
       else if (kind === 'gone') this.gone.push({ server: (jsonOf(body) as GoneBody).server, index })
       else if (kind === 'group') {
         for (const operation of jsonOf(body) as Operation[]) {
-          if (operation.outcome === 'done')
+          if (operation.name === name) ids.add((id = operation.group))
+          if (operation.outcome === 'done' && ids.has(operation.group))
             for (const key of operation.indexes?.map((job) => `${job} ${publisher}`) ?? [])
               if (!this.#done.has(key)) this.#done.set(key, index)
-          if (operation.name === name) id = operation.group
           if (operation.outcome === 'done' && operation.group === id)
             for (const job of operation.indexes ?? []) this.#lastDone.set(job, index)
           if (operation.name === name) this.createdAt = Math.min(this.createdAt, index)
@@ -67,7 +69,7 @@ export class GroupHistory {
     return (this.#lastDone.get(index) ?? Infinity) < end
   }
 
-  /** Whether that server has logged the job as done, up to this index. */
+  /** Whether that server has logged the job as done for this group, up to this index. */
   isDoneAt({ index }: LoggedJob, server: string, upTo: LogIndex = Infinity): boolean {
     const at = this.#done.get(`${index} ${server}`)
     return at !== undefined && at <= upTo
