@@ -4,6 +4,7 @@
  */
 import { entriesIn, filtersOverlap, type LogPosition, type PolicyBody } from '@jwp/protocol'
 import { ClosedHistory } from '@jwp/server/core/internal'
+import type { HistoryDisk } from '../processes/history-disk.js'
 import type { Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
 import { bytesOf, purgedUpTo } from './kept-messages.js'
@@ -54,6 +55,14 @@ const textOf = (contents: readonly Uint8Array[]): string => contents.map(asciiOf
 /** The history may store a message without the text around its payload. */
 const payloadOf = (body: Uint8Array): string =>
   asciiOf(body).replace(/^.*?"activity":\{|"authenticated_user":.*$/gs, '')
+
+/** Whether a flipped bit has turned another message's payload into this one, such as "says 113" into "says 112". */
+const isMadeByDamage = (payload: string, { flips }: HistoryDisk): boolean =>
+  flips.some(({ around, offset }) =>
+    asciiOf(around.subarray(Math.max(0, offset - payload.length + 1), offset + payload.length)).includes(
+      payload,
+    ),
+  )
 
 export class HistoryRemoval extends Checker {
   /**
@@ -203,9 +212,11 @@ export class HistoryRemoval extends Checker {
         ...entries.filter((it) => !isPurged(it)).map(({ body }) => body),
       ])
       const stored = textOf([...disk.history.list().keys()].map((name) => disk.history.contentOf(name)))
-      for (const { key, body } of entries.filter((it) => it.isActivity && isPurged(it)))
-        if (stored.includes(payloadOf(body)) && !spared.includes(payloadOf(body)))
+      for (const { key, body } of entries.filter((it) => it.isActivity && isPurged(it))) {
+        const payload = payloadOf(body)
+        if (stored.includes(payload) && !spared.includes(payload) && !isMadeByDamage(payload, disk.history))
           this.accuse('purged messages are overwritten', `the files of ${id} hold ${key}`)
+      }
     }
     return purges.length * disks.length
   }

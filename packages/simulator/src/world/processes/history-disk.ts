@@ -8,6 +8,9 @@ const segmentBytes = 8_192
 const blockBytes = 256
 
 export class HistoryDisk extends MemoryFiles {
+  /** For each bit that `damage` has flipped: the bytes around it afterwards, and its byte's offset among them. */
+  readonly flips: { readonly around: Uint8Array; readonly offset: number }[] = []
+
   constructor() {
     super(false, segmentBytes)
   }
@@ -31,8 +34,16 @@ export class HistoryDisk extends MemoryFiles {
   damage(random: Random, share: number): void {
     for (const name of this.list().keys()) {
       const bytes = this.contentOf(name)
-      for (let at = 0; at < bytes.length && !name.endsWith('-b'); at += blockBytes)
-        if (random.chance(share)) bytes[at + random.below(Math.min(blockBytes, bytes.length - at))]! ^= 1
+      for (let at = 0; at < bytes.length && !name.endsWith('-b'); at += blockBytes) {
+        if (!random.chance(share)) continue
+        const hit = at + random.below(Math.min(blockBytes, bytes.length - at))
+        bytes[hit]! ^= 1
+        const from = Math.max(0, hit - blockBytes)
+        this.flips.push({
+          around: Uint8Array.from(bytes.subarray(from, hit + blockBytes)),
+          offset: hit - from,
+        })
+      }
     }
   }
 }
