@@ -1,7 +1,7 @@
 /** Sends clients with `numbersMessages` one cumulative acknowledgement per session and turn, at their ack level. */
 import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
 import { cursorAt, numberAt, publisherAt, publisherEnd, uniformFrom } from '@jwp/protocol/internal'
-import type { LogProjection } from '../../replication/services.js'
+import type { LogProjection, Restart } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import { MessagePositions } from './message-positions.js'
 import type { SessionListener } from '../common/session-listener.js'
@@ -128,9 +128,16 @@ export class Acknowledgements implements LogProjection, SessionListener {
       for (const [skipped, to] of this.needs.log.marksOf(entry)) this.logged(skipped, to, index)
   }
 
-  restart(): void {
-    // Logged messages are in the snapshot or will be logged again, but their positions are unknown.
-    for (const { positions } of this.#progress.values()) positions?.clear()
+  restart({ base }: Restart): void {
+    for (const [publisher, progress] of this.#progress) {
+      // Logged messages are in the snapshot or will be logged again, but their positions are unknown.
+      progress.positions?.clear()
+      // The awaited indexes are those of the replaced log, which may have been much longer than the new one.
+      if (progress.waiting.splice(0).length === 0) continue
+      const logged = this.needs.sessions.appliedNumber(publisher)
+      if (logged > 0) progress.waiting.push([base.index, logged])
+      this.#markStable(progress, this.needs.stable.index)
+    }
   }
 
   logged(publisher: PublisherId, n: number, index: LogIndex): void {
