@@ -8,12 +8,13 @@ import {
   logRuns,
   noPublisher,
   pendingIn,
+  type Lineage,
   type LogEntry,
   type PublisherMark,
   type ServerMessage,
   emptyPresence,
 } from '@jwp/protocol'
-import { nothingStored } from '@jwp/server/core'
+import { nothingStored, type StoredState } from '@jwp/server/core'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
@@ -35,7 +36,11 @@ const entry = (publisher: LogEntry['publisher'], n: number): LogEntry => ({
  * Restarts a server whose disk has the first four log entries, and one queued entry of the publisher `sleeper` that is
  * not in its log. The server then rejoins its parent and receives a snapshot.
  */
-function backFromSleep(marks: readonly PublisherMark[]): ManualCore {
+function backFromSleep(
+  marks: readonly PublisherMark[],
+  stored: Partial<StoredState> = {},
+  lineage: Lineage = [[term, 50]],
+): ManualCore {
   const server = new ManualCore({
     remote: parent,
     restored: {
@@ -43,6 +48,7 @@ function backFromSleep(marks: readonly PublisherMark[]): ManualCore {
       runs: logRuns([entry(noPublisher, 0), entry(sleeper, 1), entry(sleeper, 2), entry(gone, 1)]),
       commit: 4,
       queue: [EntryRun.of({ publisher: sleeper, n: 3, kind: 'barrier', body: new Uint8Array(0) })],
+      ...stored,
     },
   })
   server.turn({ type: 'start' })
@@ -52,7 +58,6 @@ function backFromSleep(marks: readonly PublisherMark[]): ManualCore {
   const tell = (message: ServerMessage): unknown => server.turn({ type: 'link-message', link, message })
   server.turn({ type: 'link-opened', link })
   tell({ type: 'REFUSE', why: 'rooted' })
-  const lineage = [[term, 50]] as const
   tell({
     type: 'AUTHENTICATION_SUCCESS',
     id: parentId,
@@ -106,4 +111,27 @@ test('a server discards a queued entry that a new snapshot already covers, and d
   const server = backFromSleep([[sleeper, 7]])
   t.deepEqual(skipsOf(server), [])
   t.is(server.core.inspect().pendingCount, 0)
+})
+
+test("a snapshot moves a session's stored position back to where the two logs diverge, and no further", (t) => {
+  const positionAfter = (lineage: Lineage): number | undefined => {
+    const stored: Partial<StoredState> = {
+      base: { ...nothingStored.base, index: 3, lineage: [[term, 3]], marks: [[sleeper, 2]] },
+      runs: logRuns([entry(gone, 1)]),
+      cursors: [[sleeper, 4]],
+    }
+    const server = backFromSleep([[sleeper, 2]], stored, lineage)
+    server.flushLazyWrites()
+    return new Map([...stored.cursors!, ...server.changes.flatMap(({ cursors = [] }) => cursors)]).get(
+      sleeper,
+    )
+  }
+  t.is(positionAfter([[term, 50]]), 4)
+  t.is(
+    positionAfter([
+      [term, 1],
+      [asEpoch(`2.${parentId}`), 50],
+    ]),
+    1,
+  )
 })

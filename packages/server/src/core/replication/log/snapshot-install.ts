@@ -101,6 +101,8 @@ export class SnapshotInstall implements TreeListener {
     const { deadpool, host } = this.needs
     const common = log.commonWith(snapshot.lineage)
     const truncated = truncation.truncateTo(common)
+    // The truncation stops at our oldest entry, but no position after `common` is valid in the new log.
+    host.cursors.truncateTo(common)
     const droppedBefore = log.baseline().marks
     const active = this.#activePublisherNumbers()
     // Entries that our log has already dropped are lost only if the two logs diverge before our oldest entry. Otherwise
