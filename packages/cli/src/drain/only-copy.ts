@@ -5,6 +5,7 @@ import { ClusterServers } from '../access/cluster-servers.js'
 import type { NamedServer } from '../access/find-server.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import { throughOutage } from './through-outage.js'
 
 /** For each topic or filter, the log index of the newest undelivered message that a server no longer stores. */
 type Lacking = ReadonlyMap<string, number>
@@ -26,13 +27,13 @@ export async function onlyCopyAt(
   name: string,
   { token, tls }: NamedServer,
 ): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(askWithinMs)
   try {
-    const { servers } = await new ClusterServers({ ...target, token, tls }, '').list(signal)
+    const cluster = new ClusterServers({ ...target, token, tls }, '')
+    const { servers } = await throughOutage(target, () => cluster.list(AbortSignal.timeout(askWithinMs)))
     const others = servers.filter(({ status }) => status.name !== name)
-    const theirs = await Promise.all(others.map((other) => lackingAt(other.target, signal)))
+    const theirs = await Promise.all(others.map((other) => lackingAt(other.target)))
     for (let look = 1; ; look++) {
-      const own = await lackingAt(target, signal)
+      const own = await lackingAt(target)
       const only = [...(theirs[0]?.keys() ?? [])].find((topic) =>
         theirs.every((other) => (other.get(topic) ?? 0) > (own.get(topic) ?? 0)),
       )
@@ -45,7 +46,9 @@ export async function onlyCopyAt(
   }
 }
 
-async function lackingAt(target: OperatorTarget, signal: AbortSignal): Promise<Lacking> {
-  const response = await askAsOperator(target, '/drain?lacking', undefined, { signal })
+async function lackingAt(target: OperatorTarget): Promise<Lacking> {
+  const response = await throughOutage(target, () =>
+    askAsOperator(target, '/drain?lacking', undefined, { signal: AbortSignal.timeout(askWithinMs) }),
+  )
   return new Map(operatorAnswer(response, 'GET /drain')['lacking'] as [string, number][] | undefined)
 }

@@ -11,6 +11,7 @@ import { counted } from '../terminal/readable-numbers.js'
 import { findServer, type NamedServer } from '../access/find-server.js'
 import { print, printJson } from '../terminal/print.js'
 import { onlyCopyAt } from './only-copy.js'
+import { throughOutage } from './through-outage.js'
 
 export interface DrainSettings extends NamedServer {
   readonly exit: boolean
@@ -102,7 +103,7 @@ async function ask(
   value: object | undefined,
   advice = 'jwp tree',
 ): Promise<DrainAnswer> {
-  const answer = await askAsOperator(target, '/drain', value)
+  const answer = await throughOutage(target, () => askAsOperator(target, '/drain', value))
   return operatorAnswer(answer, 'jwp drain', advice) as unknown as DrainAnswer
 }
 
