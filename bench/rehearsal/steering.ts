@@ -8,7 +8,7 @@ const adminPort = 9_999
 export function startSteeredHaproxy(proxy: Host, targets: readonly Host[]): Promise<void> {
   const configuration = shippedProxyFile('haproxy.cfg')
     .replace(/^global$/m, `$&\n  stats socket 127.0.0.1:${adminPort} level admin`)
-    .replace(/^ *server (\S+).*/gm, (line, name) =>
+    .replace(/^ *server (\w+).*/gm, (line, name) =>
       targets.some((each) => each.name === name) ? line : `${line} weight 0`,
     )
   return startHaproxy(proxy, configuration)
@@ -16,7 +16,11 @@ export function startSteeredHaproxy(proxy: Host, targets: readonly Host[]): Prom
 
 /** Needs an HAProxy from `startSteeredHaproxy`. */
 export async function steer({ site }: JwpDeployment, targets: readonly Host[]): Promise<void> {
-  const commands = site.servers.map((host) => `set weight jwp/${host.name} ${targets.includes(host) ? 1 : 0}`)
+  const commands = site.servers.flatMap((host) =>
+    [host.name, `${host.name}-unchecked`].map(
+      (name) => `set weight jwp/${name} ${targets.includes(host) ? 1 : 0}`,
+    ),
+  )
   const script = `exec 3<>/dev/tcp/127.0.0.1/${adminPort}; echo '${commands.join(';')}' >&3; cat <&3`
   const answer = (await site.proxy.run(['bash', '-c', script])).trim()
   if (answer !== '') throw new Error(`HAProxy did not change the weights: ${answer}`)

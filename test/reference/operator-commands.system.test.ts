@@ -5,7 +5,7 @@ import { caFile, publicName } from '../support/reference/credentials.js'
 import { JwpDeployment } from '../support/reference/deployment.js'
 import { deploy } from '../support/reference/for-test.js'
 import type { Host } from '../support/reference/host.js'
-import { proxyPorts, startNginx } from '../support/reference/proxies.js'
+import { proxyPorts, shippedProxyFile, startHaproxy, startNginx } from '../support/reference/proxies.js'
 import { Site } from '../support/reference/site.js'
 import { buildOf } from '../support/releases.js'
 import { blocksOf, readPage } from '../support/walkthrough.js'
@@ -98,6 +98,18 @@ for (const [proxy, port] of Object.entries({ HAProxy: proxyPorts.tcp, nginx: pro
     })
     await runEveryCommand(t, site, site.client, `--tls-ca ${caFile}`)
   })
+
+test('HAProxy passes connections on although every health check fails', async (t) => {
+  const { site } = await deploy(t, new JwpDeployment())
+  await site.proxy.programs.get('haproxy')!.crash()
+  await startHaproxy(site.proxy, shippedProxyFile('haproxy.cfg').replace('/healthz', '/missing'))
+  for (const { name } of site.servers)
+    await site.proxy.programs.get('haproxy')!.untilPrinted(`Server jwp/${name} is DOWN`)
+  await site.network.partition([site.client], site.servers)
+  await useContext(site, site.client, `-rh ${publicName} -rp ${proxyPorts.tcp} --tls-ca ${caFile}`)
+  const tree = await site.client.shell('jwp tree')
+  for (const name of names) t.true(tree.includes(name), tree)
+})
 
 /** The guide's "Behind nginx": the servers have no TLS. */
 async function startBehindNginx(t: ExecutionContext): Promise<Site> {

@@ -9,7 +9,10 @@ import { shippedProxyFile, startHaproxy, untilListening } from './proxies.js'
 
 /** The shipped file without what only JWP has: further servers, `/healthz` and the PROXY protocol. */
 const haproxyForOneBroker = (): string =>
-  shippedProxyFile('haproxy.cfg').replace(/^ *(option httpchk|default-server|server (beta|gamma)) .*\n/gm, '')
+  shippedProxyFile('haproxy.cfg').replace(
+    /^ *(option httpchk|default-server|server (beta|gamma|\w+-unchecked)) .*\n/gm,
+    '',
+  )
 
 abstract class Control extends Deployment {
   /** Writes the broker's configuration, and returns its command. */
