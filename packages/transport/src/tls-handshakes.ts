@@ -39,7 +39,7 @@ const maxKnownPeers = 1_024
 /** How often waiting connections are rechecked for a free slot. */
 const retryEveryMs = 100
 /** The time budget for starting handshakes in one event-loop turn, so that heartbeats are not delayed. */
-const beginForMs = 4
+const beginForMs = 20
 
 interface Waiting {
   readonly socket: Socket
@@ -181,20 +181,22 @@ export class TlsHandshakes {
   #startWaitingSoon(): void {
     if (this.#isStartScheduled) return
     this.#isStartScheduled = true
-    this.#handlers.soon(() => {
-      this.#isStartScheduled = false
-      this.#startWaiting()
-    })
+    // On the next tick, so that the budget does not pay for other calls that were scheduled with this one.
+    this.#handlers.soon(() => process.nextTick(this.#startNext))
   }
 
   /** Starts as many handshakes as the slots and the time budget allow. */
-  #startWaiting(): void {
-    const untilMs = performance.now() + beginForMs
-    for (let next; (next = this.#waiting.take(({ group }) => this.#findSlot(group)));) {
+  readonly #startNext = (untilMs = performance.now() + beginForMs): void => {
+    const hasTime = performance.now() < untilMs
+    const next = hasTime ? this.#waiting.take(({ group }) => this.#findSlot(group)) : undefined
+    if (next !== undefined) {
       this.#begin(next)
-      if (performance.now() >= untilMs) return this.#startWaitingSoon()
+      // Node answers the ClientHello on the next tick, and that is nearly all of the cost.
+      return process.nextTick(this.#startNext, untilMs)
     }
+    this.#isStartScheduled = false
     if (this.#waiting.isEmpty) return
+    if (!hasTime) return this.#startWaitingSoon()
     this.#retryTimer ??= setTimeout(() => {
       this.#retryTimer = undefined
       this.#startWaitingSoon()

@@ -1,4 +1,4 @@
-/** Some TLS handshake slots are reserved for addresses from which a link has authenticated. */
+/** TLS handshakes have a time budget per turn, and some slots are reserved for addresses of authenticated links. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
@@ -6,6 +6,7 @@ import { asServer } from '@jwp/lines'
 import type { Link } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '@jwp/transport'
+import { TlsHandshakes } from '#dist/tls-handshakes.js'
 import { identityFrom, TestAuthority } from './support/certificates.js'
 import { ask, dial, localhost, testPort } from './support/test-port.js'
 
@@ -92,4 +93,38 @@ test('unknown peers that fill all unreserved handshake slots cannot lock out a k
   }
   t.is(stalled.filter(({ isAnswered }) => isAnswered).length, slots, 'they got none of the kept places')
   t.is(stalled.filter(({ isClosed }) => isClosed).length, 0, 'none was closed for it')
+})
+
+test.serial("a turn's budget for handshakes includes the time that Node takes to answer them", async (t) => {
+  const hello = await clientHello()
+  const accepted: Socket[] = []
+  const listener = createServer((socket) => socket.once('readable', () => accepted.push(socket)))
+  await once(listener.listen(0, localhost), 'listening')
+  t.teardown(() => listener.close())
+  const { port } = listener.address() as { port: number }
+  const peers = Array.from({ length: 30 }, () => stall(t, port, localhost, hello))
+  await until(() => accepted.length === peers.length)
+
+  const answersPerTurn: number[] = []
+  const soon = (call: () => void): void =>
+    void setImmediate(() => {
+      answersPerTurn.push(0)
+      call()
+    })
+  const handshakes = new TlsHandshakes({ tls: identity }, { soon, onSecure: () => {}, onFull: () => {} })
+  for (const socket of accepted) {
+    t.teardown(() => socket.destroy())
+    // Node reads the buffered ClientHello just before it does the cryptography, which takes 10 ms here.
+    const read = socket.read.bind(socket)
+    socket.read = (size?: number): unknown => {
+      const bytes: unknown = read(size)
+      if (bytes === null) return bytes
+      answersPerTurn[answersPerTurn.length - 1]!++
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+      return bytes
+    }
+    handshakes.take(socket, hello, false)
+  }
+  await until(() => peers.every(({ isAnswered }) => isAnswered))
+  t.true([1, 2].includes(Math.max(...answersPerTurn)), `answers per turn: ${answersPerTurn.join(', ')}`)
 })
