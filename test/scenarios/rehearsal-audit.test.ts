@@ -73,6 +73,21 @@ test("rehearsal audit: a job may also repeat if its member's server hangs just a
     t.deepEqual(judge(twice, [other]), ['repeated'])
 })
 
+test("rehearsal audit: a job may also repeat if its member's server hangs just before delivering it", (t) => {
+  const members = ['a', 'b'].flatMap((name) => reader(name, { group: 'g' }))
+  const twice = [...members, ...sends(100, 1), gets(106, 'a', 1), gets(115, 'b', 1)]
+  t.deepEqual(judge(twice, [fault('pause', 100.5, 114.9, 'b')]), [
+    "1 repeated: a job, and its member's server has failed",
+  ])
+  for (const other of [
+    fault('pause', 100.5, 114.9, 'ann'),
+    fault('pause', 100.5, 110, 'b'),
+    fault('pause', 110, 114.9, 'b'),
+    fault('restart-clock', 100.5, 114.9, 'b'),
+  ])
+    t.deepEqual(judge(twice, [other]), ['repeated'])
+})
+
 test('rehearsal audit: only an MQTT client that has reconnected during a partition may get a message again', (t) => {
   const twice = (isMqtt: boolean) => [
     ...[...reader('bob'), ...sends(100, 1), gets(101, 'bob', 1), at(102, 'bob', { saw: 'disconnected' })],
@@ -114,6 +129,18 @@ test('rehearsal audit: an overflow allows a loss only if the reader is told', (t
     '1 lost: the log overflowed in a partition',
     '1 ended session: the log overflowed in a partition',
   ])
+})
+
+test('rehearsal audit: a gap may lie before any message of the read that reports it', (t) => {
+  const judged = (firstAt: number) =>
+    judge(
+      [
+        ...[...reader('bob'), ...sends(100, 1), ...sends(140, 2)],
+        ...[gets(firstAt, 'bob', 1), gets(149.99, 'bob', 2), at(150, 'bob', { saw: 'gap' })],
+      ],
+      [fault('overflowing-partition', 90, 105, 'ann')],
+    )
+  t.deepEqual([judged(149.98), judged(145)], [['1 gap: the log overflowed in a partition'], ['gap']])
 })
 
 test('rehearsal audit: an overflow does not allow ending a session for which nothing was sent', (t) => {
@@ -167,6 +194,17 @@ test('rehearsal audit: a will is false if its connection goes on working, or has
   t.deepEqual(judge([...online, ...reconnects(50, 'lamp'), status(52, 'online 2'), status(53, 'offline')]), [
     'false will',
   ])
+})
+
+test('rehearsal audit: a late answer to a message from before the will does not make it false', (t) => {
+  const judged = (sentAt: number) =>
+    judge([
+      ...[connects(0, 'lamp'), status(1, 'online 1'), status(100, 'offline')],
+      at(sentAt, 'lamp', { saw: 'sent', stream: 'state/lamp', n: 1 }),
+      at(104, 'lamp', { saw: 'acknowledged', stream: 'state/lamp', n: 1 }),
+      ...reconnects(105, 'lamp'),
+    ])
+  t.deepEqual([judged(95), judged(103)], [[], ['false will']])
 })
 
 test('rehearsal audit: in strict mode, a fault touches all clients if the other servers have dropped theirs too', (t) => {

@@ -50,6 +50,14 @@ const strandsAcknowledgement = (fault: InjectedFault, _: boolean, { first }: Fin
   fault.clients.includes(first!.client) &&
   Math.abs(first!.atMs - fault.fromMs) <= marginMs.before
 
+/** The server was about to deliver the job, and does so when it continues. Another member has got the job meanwhile. */
+const holdsUpJob = (fault: InjectedFault, _: boolean, { again, fromMs: sentMs }: Finding): boolean =>
+  /^pause(-host)?$/.test(fault.kind) &&
+  fault.toMs - fault.fromMs > 1_150 &&
+  fault.clients.includes(again!.client) &&
+  Math.abs(sentMs - fault.fromMs) <= marginMs.before &&
+  Math.abs(again!.atMs - fault.toMs) <= marginMs.before
+
 const mayHaveChangedSides = (
   fault: InjectedFault,
   isStrict: boolean,
@@ -71,7 +79,7 @@ const allowances: readonly Allowance[] = [
     condition: "a job, and its member's server has failed",
     kinds: ['repeated'],
     needs: 'group',
-    fault: strandsAcknowledgement,
+    fault: (...all) => strandsAcknowledgement(...all) || holdsUpJob(...all),
   },
   {
     condition: 'an MQTT client has reconnected in a partition',

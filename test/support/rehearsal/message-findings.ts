@@ -6,6 +6,8 @@ import type { Message, Receipt, Timeline, Timelines } from './timelines.js'
 const noticeWithinMs = 100_000
 /** Node-RED reconnects after 15 s. */
 const reconnectWithinMs = 30_000
+/** The library reports a gap after all messages of the same read, which a program handles within this time. */
+const oneReadMs = 250
 
 const nameOf = ({ stream, n }: Message): string => `${stream} #${n}`
 
@@ -74,6 +76,7 @@ function repeated(first: Receipt, { message, reader, atMs }: Receipt): Finding {
     clients: [publisher.name, ...first.reader.names, ...reader.names],
     ...{ fromMs: sentMs, toMs: atMs, circumstances },
     first: { client: first.reader.name, atMs: first.atMs },
+    again: { client: reader.name, atMs },
     reconnectionsMs: [
       ...publisher.mqttReconnectionsIn(sentMs, acknowledgedMs),
       ...reader.mqttReconnectionsIn(first.atMs, atMs),
@@ -136,11 +139,15 @@ function* notices(
 ): Generator<Finding> {
   for (const { saw, atMs } of reader.notices) {
     const fromMs = lastReceiptMs(reader, atMs)
+    const sameRead = reader.receipts.filter(
+      (each) => saw === 'gap' && each.atMs <= atMs && each.atMs >= atMs - oneReadMs,
+    )
     yield {
       kind: saw === 'gap' ? 'gap' : 'ended session',
       text: `${reader.name} was told of ${saw === 'gap' ? 'a gap' : 'a new session'}`,
       clients: [...reader.names, ...publishers],
-      ...{ fromMs, toMs: atMs },
+      fromMs: sameRead.reduce((earliest, { message }) => Math.min(earliest, message.sentMs), fromMs),
+      toMs: atMs,
       circumstances: saw === 'gap' && atMs - fromMs > retentionMs ? ['told', 'long absence'] : ['told'],
       wasDueIn: (from, to) =>
         due.some((messages) =>

@@ -73,8 +73,9 @@ export interface Finding {
   readonly fromMs: number
   readonly toMs: number
   readonly circumstances?: readonly Circumstance[]
-  /** For a repeat: who got the message first, and when. */
+  /** For a repeat: who got the message first and who got it again, and when. */
   readonly first?: Pick<Observation, 'client' | 'atMs'>
+  readonly again?: Pick<Observation, 'client' | 'atMs'>
   /** For a repeat: when an MQTT client that carried the message has connected again meanwhile. */
   readonly reconnectionsMs?: readonly number[]
   /** For a notice of loss: whether any message for its reader was sent in this time. */

@@ -2,7 +2,7 @@
 import type { Finding, Observation } from './observations.js'
 import type { Timeline, Timelines } from './timelines.js'
 
-/** An answer that was under way can reach a device this long after another server has published its will. */
+/** A connection can work for this long after another server has published its will. */
 const transitMs = 2_000
 
 export function* stateFindings(timelines: Timelines): Generator<Finding> {

@@ -21,7 +21,10 @@ export interface Connection {
   readonly fromMs: number
   /** Infinity while it is open. */
   toMs: number
-  /** When a server last answered or delivered a message on it. */
+  /**
+   * When the newest message was sent that a server has acknowledged or delivered on it. The time of arrival proves
+   * nothing: a busy client or proxy can take seconds to read what a server wrote before it closed the connection.
+   */
   workedMs: number
   readonly isMqtt: boolean
   isClean?: boolean
@@ -101,8 +104,8 @@ export class Timelines {
         return
       case 'acknowledged':
       case 'received': {
-        if (open !== undefined) open.workedMs = atMs
         const message = this.streams.get(observation.stream)?.[observation.n - 1]
+        if (open !== undefined) open.workedMs = Math.max(open.workedMs, message?.sentMs ?? 0)
         if (message === undefined) this.inventions.push(observation)
         else if (observation.saw === 'received') client.receipts.push({ message, reader: client, atMs })
         else message.acknowledgedMs ??= atMs
