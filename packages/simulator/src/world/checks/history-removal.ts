@@ -100,10 +100,11 @@ export class HistoryRemoval extends Checker {
         this.#undoneChange(entries, filter) ?? this.run.forks.holding(entries[requested]!.key)?.excuse
       if (!coverage.checksUnless(excuse)) continue
       for (const walk of walks) {
-        // Skip pages from a server with a hole in its history: without the newer messages, it cannot tell that an older
-        // one exceeds the count limit.
+        // Skip pages from a server that lacks part of its history, or is still copying it: without the newer messages,
+        // it cannot tell that an older one exceeds the count limit.
         const pages = walk.pages.filter(
-          ({ applied, epoch, hasHole }) => applied > k && entries[applied - 1]?.epoch === epoch && !hasHole,
+          ({ applied, epoch, hasHole, isCopying }) =>
+            applied > k && entries[applied - 1]?.epoch === epoch && !hasHole && !isCopying,
         )
         const key = keysOf(pages).find((each) => expired.has(each))
         if (key !== undefined)

@@ -18,6 +18,8 @@ export interface Page {
    * are missing from the page.
    */
   readonly hasHole: boolean
+  /** Whether the server was copying a range of its history, even one that this page does not reach. */
+  readonly isCopying: boolean
   readonly atMs: number
   readonly messages: readonly CommandOf<'ACTIVITY_BROADCAST'>[]
   readonly end: CommandOf<'HISTORY_END'>
@@ -37,6 +39,8 @@ export interface Walk {
 const filters = ['#', 'quiet', 'team/#', 'team/red', 'flood/+']
 const timeoutMs = 5_000
 const maxPages = 12
+
+const copiesHistory = ({ core }: ServerProcess): boolean => (core.status().history?.toCopy ?? 0) > 0
 
 export class HistoryReader {
   readonly walks: Walk[] = []
@@ -96,10 +100,12 @@ export class HistoryReader {
     const last = pages.at(-1)?.end
     const bound = isBackward ? { before: last?.before } : { after: last?.after ?? 0 }
     const request = { command: 'HISTORY', id: 1, filters: [filter], limit, ...bound }
+    const wasCopying = copiesHistory(server)
     this.#ask(server, request, 'HISTORY_END', (messages, end) => {
       if (end?.command !== 'HISTORY_END') return
       const hasHole = end.gap !== undefined && (server.core.status().history?.missing ?? 0) > 0
-      pages.push({ server, applied, epoch, hasHole, atMs: this.parts.queue.nowMs, messages, end })
+      const isCopying = wasCopying || copiesHistory(server)
+      pages.push({ server, applied, epoch, hasHole, isCopying, atMs: this.parts.queue.nowMs, messages, end })
       if (end.more) this.#walk(walk)
     })
   }
