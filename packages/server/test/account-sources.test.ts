@@ -34,6 +34,15 @@ test('an account program that keeps running is reused, and one that exits is res
   t.not(others[0]!.split(' ')[0], others[1]!.split(' ')[0])
 })
 
+test('a request that is unanswered at shutdown does not restart the account program', async (t) => {
+  const program = programOf(t, 'read -r question; echo "$question"; exec sleep 600')
+  t.is(await program.ask('a', withinMs), 'a')
+  const unanswered = program.ask('b', withinMs)
+  program.end()
+  await t.throwsAsync(unanswered, { message: /the server is stopping/ })
+  await t.throwsAsync(program.ask('c', withinMs), { message: /the server is stopping/ })
+})
+
 test('concurrent requests get their own answers', async (t) => {
   const program = programOf(t, 'while read -r question; do echo "$question"; done')
   const questions = ['a', 'b', 'c']

@@ -15,6 +15,7 @@ export class AccountProgram implements AccountSource {
   readonly #running = new Set<ProgramProcess>()
   /** Processes that have responded and are waiting for another request. */
   readonly #idle: ProgramProcess[] = []
+  #hasEnded = false
 
   /** @param command a shell command line */
   constructor(private readonly command: string) {}
@@ -26,6 +27,8 @@ export class AccountProgram implements AccountSource {
       const answer = await this.#askOne(known, request, untilMs, check)
       if (answer !== undefined) return answer
     }
+    // Nothing would end a process that started now, and it would keep this one alive.
+    if (this.#hasEnded) throw new Error('the server is stopping')
     const started = new ProgramProcess(this.command, () => {
       this.#running.delete(started)
       const at = this.#idle.indexOf(started)
@@ -38,6 +41,7 @@ export class AccountProgram implements AccountSource {
   }
 
   end(): void {
+    this.#hasEnded = true
     for (const each of this.#running) each.end()
   }
 
