@@ -7,6 +7,7 @@ import { assertLevel3 } from './level-3.js'
 import { assertLevel4 } from './level-4.js'
 import { assertLevel5 } from './level-5.js'
 import { assertLevel6, assertLevel6Sessions } from './level-6.js'
+import { assertLevel7 } from './level-7.js'
 import type { Unpacked } from './unpacked.js'
 
 const last = { text: 'after the upgrade' }
@@ -45,13 +46,14 @@ export class Content {
   }
 
   async #assertLevels(isRestored: boolean): Promise<void> {
-    const { hasLevel3, hasLevel4, hasLevel5, expiredLogin, accounts } = this.#fixture.manifest
+    const { hasLevel3, hasLevel4, hasLevel5, hasLevel7, expiredLogin, accounts } = this.#fixture.manifest
     const port = this.#port()
     const jwp = (...argv: string[]) => this.#fixture.jwp(...argv, '-rp', String(port))
     if (hasLevel3 === true) await assertLevel3(this.#t, port, jwp, isRestored)
     if (hasLevel4 === true)
       await assertLevel4(this.#t, await this.#connect({ username: 'ann', secret: accounts['ann']! }), jwp)
     if (hasLevel5 === true) await assertLevel5(this.#t, await this.#connect({}), jwp)
+    if (hasLevel7 === true) await assertLevel7(this.#t, port, isRestored)
     if (expiredLogin === undefined) return
     await assertLevel6(this.#t, await this.#connect({ username: 'ann', secret: accounts['ann']! }))
     if (!isRestored) await assertLevel6Sessions(this.#t, port, expiredLogin)

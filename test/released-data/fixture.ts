@@ -31,6 +31,8 @@ export interface Manifest {
   readonly hasLevel5?: boolean
   /** The feature level is 6, with the data of `level-6.ts`. This is the LOGIN_SUCCESS of its expired publisher. */
   readonly expiredLogin?: Line | undefined
+  /** The feature level is 7, with the data of `level-7.ts`. */
+  readonly hasLevel7?: boolean
   /** The result of `connection.save()`, taken before the first message in `delivered`. */
   readonly savedSession?: string | undefined
 }

@@ -1,37 +1,52 @@
 /**
  * Configuration, ACL and policy files of each release keep their meaning. The release shipped `server.yaml` and
- * `clock.yaml`, exported `acl.yaml` and `retention.yaml`, and accepted `value-types.yaml`.
+ * `clock.yaml`, exported `acl.yaml` and `retention.yaml`, and accepted `value-types.yaml` and
+ * `limits.txt`. Its `jwp context` wrote `contexts.json`.
  */
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import test from 'ava'
+import test, { type ExecutionContext } from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 import { fixtures } from './fixture.js'
+import type { Operate } from './level-3.js'
 
-const fileOf = (name: string): string => join(fixtures, 'operator-files-fde71e2d', name)
+const fileOf = (name: string, release = 'fde71e2d'): string =>
+  join(fixtures, `operator-files-${release}`, name)
+
+/** The settings that come from files. */
+async function settingsOf(t: ExecutionContext, ...argv: string[]): Promise<object> {
+  const command = new RealCluster(t).start('check', 0, ['config', 'check', ...argv, '--json'], {
+    JWP_SECRET: 'a secret of the cluster',
+  })
+  t.is(await command.ended, 0, command.printed())
+  const { settings } = JSON.parse(command.printed()) as {
+    settings: { key: string; value: string; source: string }[]
+  }
+  return Object.fromEntries(
+    settings.filter(({ source }) => source === 'file').map(({ key, value }) => [key, value]),
+  )
+}
+
+async function operatorOfNewServer(t: ExecutionContext): Promise<Operate> {
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
+  return async (...argv) => {
+    const command = cluster.start(argv[0]!, 0, [...argv, '-rp', String(port)])
+    t.is(await command.ended, 0, command.printed())
+    return command.printed()
+  }
+}
 
 test('the configuration files of release fde71e2d give the same settings', async (t) => {
-  const cluster = new RealCluster(t)
-  const settingsOf = async (...argv: string[]): Promise<object> => {
-    const command = cluster.start('check', 0, ['config', 'check', ...argv, '--json'], {
-      JWP_SECRET: 'a secret of the cluster',
-    })
-    t.is(await command.ended, 0, command.printed())
-    const { settings } = JSON.parse(command.printed()) as {
-      settings: { key: string; value: string; source: string }[]
-    }
-    return Object.fromEntries(
-      settings.filter(({ source }) => source === 'file').map(({ key, value }) => [key, value]),
-    )
-  }
-  t.deepEqual(await settingsOf('clock', fileOf('clock.yaml')), { lp: '3779', data: '/var/lib/jwp-clock' })
-  t.deepEqual(await settingsOf(fileOf('server.yaml')), {
+  t.deepEqual(await settingsOf(t, 'clock', fileOf('clock.yaml')), { lp: '3779', data: '/var/lib/jwp-clock' })
+  t.deepEqual(await settingsOf(t, fileOf('server.yaml')), {
     lp: '3781',
     lh: 'alpha',
     peers: 'alpha:3781,beta:3781,gamma:3781',
     clock: 'alpha:3779',
     data: '/var/lib/jwp-server',
   })
-  t.like(await settingsOf(fileOf('value-types.yaml')), {
+  t.like(await settingsOf(t, fileOf('value-types.yaml')), {
     anonymous: 'deny',
     'retention-age': '1h',
     'retention-bytes': '64MiB',
@@ -42,13 +57,7 @@ test('the configuration files of release fde71e2d give the same settings', async
 })
 
 test('the ACL and policy files of release fde71e2d give the same rules', async (t) => {
-  const cluster = new RealCluster(t)
-  const { port } = await cluster.startServer('a')
-  const jwp = async (...argv: string[]): Promise<string> => {
-    const command = cluster.start(argv[0]!, 0, [...argv, '-rp', String(port)])
-    t.is(await command.ended, 0, command.printed())
-    return command.printed()
-  }
+  const jwp = await operatorOfNewServer(t)
   await jwp('access', 'apply', fileOf('acl.yaml'))
   t.deepEqual((await jwp('access', 'list')).trim().split('\n').sort(), [
     'allow publish dev/{user}/# --who users',
@@ -61,4 +70,72 @@ test('the ACL and policy files of release fde71e2d give the same rules', async (
   const policies = await jwp('retention', 'list')
   t.regex(policies, /^chat\/# +30d +10000 +2GiB$/m)
   t.regex(policies, /^chat\/typing +10s +- +-$/m)
+})
+
+test('the configuration and limits files of release 806bf182 give the same settings', async (t) => {
+  t.deepEqual(await settingsOf(t, 'clock', fileOf('clock.yaml', '806bf182')), {
+    lp: '3779',
+    data: '/var/lib/jwp-clock',
+  })
+  t.deepEqual(await settingsOf(t, fileOf('server.yaml', '806bf182')), {
+    lp: '3781',
+    lh: 'alpha',
+    peers: 'alpha:3781,beta:3781,gamma:3781',
+    clock: 'alpha:3779',
+    data: '/var/lib/jwp-server',
+  })
+  t.like(await settingsOf(t, fileOf('value-types.yaml', '806bf182')), {
+    anonymous: 'deny',
+    'max-rate': '50',
+    'max-clients': 'unlimited',
+    'mqtt-max-packet': '16MiB',
+    'mqtt-quiet-denials': 'true',
+    'allow-origin': 'capacitor://localhost,https://app.example',
+  })
+})
+
+test('the ACL and policy files of release 806bf182 give the same rules', async (t) => {
+  const jwp = await operatorOfNewServer(t)
+  await jwp('access', 'apply', fileOf('acl.yaml', '806bf182'))
+  t.deepEqual((await jwp('access', 'list')).trim().split('\n').sort(), [
+    'allow subscribe dev/{user}/# --who user:lamp',
+    'deny group billing --who everyone',
+    'deny publish news/# --who user:Doe, Jane',
+  ])
+  await jwp('retention', 'apply', fileOf('retention.yaml', '806bf182'))
+  const policies = await jwp('retention', 'list')
+  t.regex(policies, /^chat\/# +30d +10000 +2GiB$/m)
+  t.regex(policies, /^chat\/typing +10s +- +-$/m)
+})
+
+test('the contexts file of release 806bf182 leads operators and clients to their cluster', async (t) => {
+  const cluster = new RealCluster(t)
+  const { folder } = cluster
+  writeFileSync(join(folder, 'operator-token'), 'the token of the operators', { mode: 0o600 })
+  writeFileSync(join(folder, 'password'), 'correct horse', { mode: 0o600 })
+  const { port } = await cluster.startServer('a', undefined, [
+    '--operator-token-file',
+    join(folder, 'operator-token'),
+  ])
+  const file = join(folder, 'contexts.json')
+  const released = readFileSync(fileOf('contexts.json', '806bf182'), 'utf8')
+  writeFileSync(file, released.replaceAll('/home/ann/jwp', folder).replace('3782', String(port)))
+  const jwp = async (...argv: string[]): Promise<string> => {
+    const environment = {
+      JWP_CONTEXTS_FILE: file,
+      JWP_CONTEXT: '',
+      JWP_RUNTIME_DIR: join(folder, 'elsewhere'),
+    }
+    const command = cluster.start(argv[0]!, 0, argv, environment)
+    t.is(await command.ended, 0, command.printed())
+    return command.printed().replaceAll(folder, '~')
+  }
+  t.deepEqual((await jwp('context', 'list')).trimEnd().split('\n').slice(1), [
+    '  prod     jwp.example:3780 --tls-ca ~/ca.crt --operator-token-file ~/operator-token --as ann',
+    `* staging  localhost:${port} --operator-token-file ~/operator-token -u zoë --secret-file ~/password`,
+    '  public   jwp.example:443 --tls --token-file ~/password',
+  ])
+  t.regex(await jwp('users', 'add', 'zoë', '--new-secret', 'correct horse'), /^using the context staging$/m)
+  await jwp('pub', 'lamp', '{"is":"on"}', '--retain')
+  t.regex(await jwp('get', 'lamp', '--json'), /zoë/)
 })

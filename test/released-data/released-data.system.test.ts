@@ -18,6 +18,7 @@ for (const name of [
   'format-8-and-backup-5',
   'format-9-and-backup-6',
   'format-10-and-backup-7',
+  'format-11-and-backup-8',
 ])
   test.serial(`the data folders of ${name} open with all their content`, async (t) => {
     const fixture = new Unpacked(t, name)
@@ -32,6 +33,7 @@ for (const [name, protocol] of [
   ['format-8-and-backup-5', 5],
   ['format-9-and-backup-6', 6],
   ['format-10-and-backup-7', 7],
+  ['format-11-and-backup-8', 8],
 ] as const)
   test.serial(`a backup in format version ${protocol} is restored with all its content`, async (t) => {
     const fixture = new Unpacked(t, name)

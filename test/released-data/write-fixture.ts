@@ -2,7 +2,7 @@
  * Writes one fixture by running a built checkout of a release:
  *
  *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup]
- *       [--level-2] [--level-3] [--level-4] [--level-5] [--level-6]
+ *       [--level-2] [--level-3] [--level-4] [--level-5] [--level-6] [--level-7]
  *
  * | NAME                   | CHECKOUT | flags                               |
  * | format-1-clean         | fe26327  |                                     |
@@ -14,7 +14,8 @@
  * | format-7-and-backup-4  | 2d5258b8 | all up to --level-3                 |
  * | format-8-and-backup-5  | 885565d1 | all up to --level-4                 |
  * | format-9-and-backup-6  | 873154ce | all up to --level-5                 |
- * | format-10-and-backup-7 | fde71e2d | all                                 |
+ * | format-10-and-backup-7 | fde71e2d | all up to --level-6                 |
+ * | format-11-and-backup-8 | 806bf182 | all                                 |
  */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -32,6 +33,7 @@ import { writeLevel3 } from './level-3.js'
 import { writeLevel4 } from './level-4.js'
 import { writeLevel5 } from './level-5.js'
 import { writeExpiredPublisher, writeLevel6, writeWatermark } from './level-6.js'
+import { writeLevel7 } from './level-7.js'
 
 const flag = { type: 'boolean', default: false } as const
 const { values: flags, positionals } = parseArgs({
@@ -46,6 +48,7 @@ const { values: flags, positionals } = parseArgs({
     'level-4': flag,
     'level-5': flag,
     'level-6': flag,
+    'level-7': flag,
   },
 })
 const [checkout, name] = positionals
@@ -121,11 +124,12 @@ async function writeFixture(name: string): Promise<void> {
   ])
   await register('ann')
   if (flags['level-3']) {
-    await jwp('level', flags['level-6'] ? '6' : flags['level-5'] ? '5' : '3')
+    await jwp('level', flags['level-7'] ? '7' : flags['level-6'] ? '6' : flags['level-5'] ? '5' : '3')
     await writeLevel3(context, cluster.server(home).port, jwp, 'old')
   }
   if (flags['level-4']) await writeLevel4(jwp, 'old')
   if (flags['level-5']) await writeLevel5(cluster.server(home).port, 'old')
+  if (flags['level-7']) await writeLevel7(context, cluster.server(home).port, jwp, 'old')
   let expiredLogin: Line | undefined
   if (flags['level-6']) {
     await writeLevel6(context, cluster.server(home).port, jwp, 'old')
@@ -170,6 +174,7 @@ async function writeFixture(name: string): Promise<void> {
   if (flags['level-3']) await writeLevel3(context, cluster.server(home).port, jwp, 'new')
   if (flags['level-4']) await writeLevel4(jwp, 'new')
   if (flags['level-5']) await writeLevel5(cluster.server(home).port, 'new')
+  if (flags['level-7']) await writeLevel7(context, cluster.server(home).port, jwp, 'new')
   if (flags['level-6']) {
     await writeLevel6(context, cluster.server(home).port, jwp, 'new')
     await writeWatermark(context, cluster.server(home).port, jwp)
@@ -225,6 +230,7 @@ async function writeFixture(name: string): Promise<void> {
     hasLevel3: flags['level-3'],
     hasLevel4: flags['level-4'],
     hasLevel5: flags['level-5'],
+    hasLevel7: flags['level-7'],
     expiredLogin,
     savedSession,
   }

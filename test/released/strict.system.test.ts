@@ -48,5 +48,5 @@ const upgrade = test.macro(async (t, commit: string) => {
   await workload.assertDelivery()
 })
 
-for (const commit of ['873154ce', 'fde71e2d'])
+for (const commit of ['873154ce', 'fde71e2d', '806bf182'])
   test.serial(`rolling upgrade of a strict cluster and its clock from release ${commit}`, upgrade, commit)

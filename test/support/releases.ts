@@ -12,7 +12,15 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 const cache = join(root, 'node_modules/.cache/jwp-releases')
 
 /** The commits that were released, oldest first. Each has a `test/released/surface-COMMIT.json`. */
-export const releases = ['fe26327', 'cc1a9ffd', '2d5258b8', '885565d1', '873154ce', 'fde71e2d'] as const
+export const releases = [
+  'fe26327',
+  'cc1a9ffd',
+  '2d5258b8',
+  '885565d1',
+  '873154ce',
+  'fde71e2d',
+  '806bf182',
+] as const
 
 export interface Build {
   /** The path of the release's `jwp` script. */
