@@ -27,8 +27,8 @@ function run(mqttClients: Client[], faults: WorldPlan['faults'], willGraceMs: nu
     ...{ timing: { willGraceMs }, limits: { backlogMs: 3_600_000 }, harmMs: 12_000, healWithinMs: 30_000 },
   }
   let world: World | undefined
-  const { violations } = runPlan(plan, nodePlatform, (watched) => ((world = watched), {}))
-  return { violations, clients: world!.mqttClients }
+  const { violations, coverage } = runPlan(plan, nodePlatform, (watched) => ((world = watched), {}))
+  return { violations, coverage, clients: world!.mqttClients }
 }
 
 for (const qos of [1, 2] as const)
@@ -62,7 +62,7 @@ for (const [willGraceMs, isWillOut] of [
 ] as const)
   test(`MQTT clients keep their sessions and messages through a partition of ${isWillOut ? 'more' : 'less'} than three will grace periods`, (t) => {
     const publishes = { topic: 'data/n', everyMs: 250, qos: [2] } as const
-    const { violations, clients } = run(
+    const { violations, coverage, clients } = run(
       [
         client('far', ['s0'], { subscriptions }),
         client('plain', ['s2'], { subscriptions, publishes }),
@@ -82,4 +82,8 @@ for (const [willGraceMs, isWillOut] of [
         inbound.delivered.filter((each) => each.topic === topic).map(({ text }) => text)
       t.deepEqual([textsOf('data/n'), textsOf('wills/device')], [sent, isWillOut ? ['will of device#1'] : []])
     }
+    t.deepEqual(
+      coverage.find(({ unit }) => unit === 'received wills')?.excused,
+      isWillOut ? { 'a partition outlasted three will graces': 3 } : undefined,
+    )
   })

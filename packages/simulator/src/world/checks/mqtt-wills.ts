@@ -61,39 +61,51 @@ export class MqttWills extends Checker implements Observer {
       ({ fromMs, toMs }) => toMs - fromMs > silentGraces * servers[0]!.options.timing.willGraceMs,
     )
     const lone = this.#outnumbered()
-    const isExcused = ({ server }: MqttConnection, sinceMs: number): boolean =>
+    const partitionExcuse = ({ server }: MqttConnection, sinceMs: number): string | undefined =>
       outlastsGrace &&
       (lone ?? server.host) === server.host &&
       (!server.isAlive || (this.#cutOffMs.get(server) ?? 0) >= sinceMs)
+        ? 'a partition outlasted three will graces'
+        : undefined
+    const forbidden = this.run.coverage.of('no will is published without cause', 'wills')
+    // Its excused cases are the false wills that subscribers really got.
+    const received = this.run.coverage.of('a will that arrives is true', 'received wills')
     for (const owner of mqttClients.filter(hasDistinctWills))
       for (const reader of mqttClients) {
         this.#judgeDue(owner, reader)
         for (const connection of owner.connections) {
           const { endedBy = 'cluster', will, server, atMs, isAccepted } = connection
-          // DISCONNECT can die with its server, or be overtaken by the next CONNECT or by the server's own close.
-          const isRead =
-            server.isAlive && !this.#cutOffMs.has(server) && (this.#stalledMs.get(server) ?? 0) < atMs
-          const isRevoked = endedBy === 'disconnect' && isRead
-          const isLiving = endedBy === 'cluster' && isAccepted && !isExcused(connection, atMs)
-          if (!isLiving && !(isRevoked && partitions.length === 0 && this.#cutOffMs.size === 0)) continue
-          const founding = this.run.forks.all.find(
-            ({ first, toMs }) => first === 1 && toMs >= this.elapsedAt(atMs),
-          )
-          if (
-            !this.run.coverage
-              .of('no will is published without cause', 'wills')
-              .checksUnless(founding?.excuse)
-          )
-            continue
-          this.judged.forbidden++
           const seen = reader.inbound.arrived.filter(({ text }) => text === will)
-          if (seen.some((each) => !isExcused(reader.connections[each.connection]!, atMs)))
+          const isLiving = endedBy === 'cluster' && isAccepted
+          if (!isLiving && endedBy !== 'disconnect') {
+            received.check(seen.length)
+            continue
+          }
+          const excuse =
+            (isLiving
+              ? partitionExcuse(connection, atMs)
+              : this.#disconnectExcuse(connection, partitions.length > 0)) ??
+            this.run.forks.all.find(({ first, toMs }) => first === 1 && toMs >= this.elapsedAt(atMs))?.excuse
+          if (forbidden.checksUnless(excuse)) this.judged.forbidden++
+          const unexcused = seen.filter((each) =>
+            received.checksUnless(excuse ?? partitionExcuse(reader.connections[each.connection]!, atMs)),
+          )
+          if (unexcused.length > 0)
             this.accuse(
               isLiving ? 'no will of a living client' : 'no will after DISCONNECT',
               `${reader.plan.name} got the ${will}, connected at ${server.id}`,
             )
         }
       }
+  }
+
+  /** DISCONNECT can die with its server, or be overtaken by the next CONNECT or by the server's own close. */
+  #disconnectExcuse({ server, atMs }: MqttConnection, hasPartition: boolean): string | undefined {
+    if (!server.isAlive) return 'the DISCONNECT may have died with its server'
+    if ((this.#stalledMs.get(server) ?? 0) >= atMs)
+      return 'the server that got the DISCONNECT stopped committing'
+    if (hasPartition || this.#cutOffMs.size > 0) return 'a server was cut off in a run with a DISCONNECT'
+    return undefined
   }
 
   /** Checks that an abandoned CONNECT is not logged. Its unique will text identifies it in the log. */
