@@ -1,6 +1,5 @@
 /** The history is converted from and to format 1 whole: after a crash, with a damaged index, and only if there is room. */
 import fs, {
-  chownSync,
   cpSync,
   existsSync,
   lstatSync,
@@ -257,13 +256,4 @@ test.serial('a history on another disk stays there through a migration and a dow
   t.like(await downgrade(path), { messages: 30 })
   await assertWhole(t, path)
   t.true(lstatSync(join(path, 'history')).isSymbolicLink())
-})
-
-test.serial("root is refused a downgrade of another user's folder", async (t) => {
-  const path = await oldDataFolder(t)
-  const { geteuid } = process
-  if (geteuid!() === 0) chownSync(join(path, 'data.mdb'), 65_534, 65_534)
-  Object.assign(process, { geteuid: () => 0 })
-  t.teardown(() => Object.assign(process, { geteuid }))
-  await t.throwsAsync(downgrade(path), { message: /belongs to another user: .* sudo -u '#\d+'/ })
 })

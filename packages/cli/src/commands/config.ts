@@ -7,7 +7,7 @@ import { configOption } from '../options/server-command-options.js'
 export default defineCommand({
   summary: 'Check the configuration of a server or clock, or print its JSON Schema.',
   description:
-    '"check" reads the file, the environment and any further flags as "jwp server" or "jwp clock" would, and starts nothing. It\nshows each effective value and its source, with secrets hidden. "schema" prints a JSON Schema of the file, for editors.\n\nExit codes: 0 valid; 2 invalid, or usage.',
+    '"check" reads the file, the environment and any further flags as "jwp server" or "jwp clock" would, and starts nothing. It\nshows each effective value and its source, with secrets hidden. Run as root, it also checks that the user of the service can read the files.\n"schema" prints a JSON Schema of the file, for editors.\n\nExit codes: 0 valid; 2 invalid, or usage.',
   usage: 'config check [server|clock] [<file>] [flags] | config schema [server|clock]',
   examples: {
     "Check a server's file": 'jwp config check jwp.yaml',

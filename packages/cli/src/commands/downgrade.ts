@@ -9,7 +9,7 @@ import { grouped } from '../terminal/readable-numbers.js'
 export default defineCommand({
   summary: "Convert a stopped server's data directory for an older release.",
   description:
-    'Run it before you roll back to a release of feature level 3 to 6. It converts the history, and needs room for a second\ncopy of it. This release converts the directory again if it is started on it.\n\nExit codes: 0 converted; 1 directory in use, of another user, at level 7, or short of space (nothing was changed); 2 usage.',
+    "Run it before you roll back to a release of feature level 3 to 6. It converts the history, and needs room for a second\ncopy of it. This release converts the directory again if it is started on it. Run it as the server's user, or as root.\n\nExit codes: 0 converted; 1 directory in use, at level 7, or short of space (nothing was changed); 2 usage.",
   usage: 'downgrade --data <folder>',
   examples: { 'After stopping the server': 'jwp downgrade --data /var/lib/jwp/3781' },
   options: {

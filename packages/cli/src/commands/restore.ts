@@ -8,7 +8,7 @@ import { print } from '../terminal/print.js'
 export default defineCommand({
   summary: 'Restore a backup into a new data directory.',
   description:
-    'Start one server on the restored directory, then join the others with empty directories. This creates a new cluster: servers\nand sessions with state newer than the backup are rejected.\n\nExit codes: 0 restored; 1 invalid backup or unusable directory (nothing was changed); 2 usage.',
+    'Start one server on the restored directory, then join the others with empty directories. This creates a new cluster: servers\nand sessions with state newer than the backup are rejected. Run as root, it gives the files to the owner of the directory.\n\nExit codes: 0 restored; 1 invalid backup or unusable directory (nothing was changed); 2 usage.',
   usage: 'restore <file> --data <folder>',
   examples: {
     Restore: 'jwp restore monday.jwp --data /var/lib/jwp/3781',

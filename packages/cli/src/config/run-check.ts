@@ -15,6 +15,7 @@ import { printDrawn, printJson, printWarning } from '../terminal/print.js'
 import { textColumns } from '../terminal/text-columns.js'
 import { loadConfiguration, withOrigins, type Configuration } from './configuration.js'
 import { isBoolean, isCommand, type GivenValue } from './given-value.js'
+import { checkAsServiceUser } from './service-user.js'
 import { serviceFlags, serviceOptions, type Service } from './services.js'
 
 interface Row {
@@ -43,6 +44,9 @@ export async function runCheck(service: Service, words: readonly string[], json:
   try {
     if (service === 'server') checkServerSettings(serverSettingsOf({ lp: 0, ...configuration.flags }))
     else clockSettingsOf(configuration.flags)
+    const unreadable = checkAsServiceUser(configuration)
+    if (!json) unreadable.forEach(printWarning)
+    warnings.push(...unreadable)
   } catch (error) {
     throw withOrigins(error, configuration)
   }

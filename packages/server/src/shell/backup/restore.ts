@@ -7,6 +7,7 @@ import { restoredState, type StoredState } from '@jwp/server/core'
 import { ChangeWriter } from '../disk/change-writer.js'
 import { DataFolder } from '../disk/data-folder.js'
 import { describeTrouble } from '../disk/disk-trouble.js'
+import { onBehalfOfOwner } from '../disk/folder-owner.js'
 import { makeJournal } from '../disk/journal.js'
 import { fact, readContents } from '../disk/read-state.js'
 import { encodeRecord } from '../disk/record.js'
@@ -43,7 +44,8 @@ export async function checkBackup(path: string): Promise<BackupContents> {
 }
 
 /**
- * Creates a data folder from which a server founds a new cluster. On failure, the folder is left empty.
+ * Creates a data folder from which a server founds a new cluster. On failure, the folder is left empty. If root
+ * calls this, the files go to the owner of the folder, or of the folder in which it is created.
  * @throws NoBackup
  * @throws CannotStart when the folder is not empty, or cannot be used
  */
@@ -61,10 +63,19 @@ export async function restoreBackup(
       unique: randomBytes(4).toString('hex'),
     }),
   )
+  await onBehalfOfOwner(folder, folder, () =>
+    writeNew(folder, async () => {
+      if (history !== undefined) await restoreHistory(history, folder, onProgress)
+      await fill(folder, state)
+    }),
+  )
+  return about
+}
+
+async function writeNew(folder: string, write: () => Promise<void>): Promise<void> {
   const data = new DataFolder(folder)
   try {
-    if (history !== undefined) await restoreHistory(history, folder, onProgress)
-    await fill(folder, state)
+    await write()
     data.hasBegun()
   } catch (error) {
     for (const name of namesIn(folder)) rmSync(join(folder, name), { recursive: true, force: true })
@@ -72,7 +83,6 @@ export async function restoreBackup(
   } finally {
     data.close()
   }
-  return about
 }
 
 async function fill(folder: string, state: StoredState): Promise<void> {

@@ -1,10 +1,11 @@
 /** Converts a stopped server's history back to format 1, for releases up to feature level 6. */
-import { existsSync, statSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClosedHistory } from '@jwp/server/core/internal'
 import { CannotStart } from '../../../server-process-options.js'
 import { DiskStore } from '../../disk-store.js'
 import { describeTrouble } from '../../disk-trouble.js'
+import { onBehalfOfOwner } from '../../folder-owner.js'
 import { historyFolder } from '../../set-aside.js'
 import {
   downgradedFolder,
@@ -36,7 +37,12 @@ export async function downgradeFolder(
   path: string,
   onProgress: (bytes: number) => void,
 ): Promise<Downgraded> {
-  checkOwner(path)
+  const log = join(path, 'data.mdb')
+  if (!existsSync(log)) throw new CannotStart('data', `${path} is not a server's data directory`)
+  return onBehalfOfOwner(path, log, () => downgrade(path, onProgress))
+}
+
+async function downgrade(path: string, onProgress: (bytes: number) => void): Promise<Downgraded> {
   const options = { path, sync: true }
   const log = await DiskStore.open(options)
   try {
@@ -56,18 +62,6 @@ export async function downgradeFolder(
   } finally {
     await log.abandon()
   }
-}
-
-/** The server could not read files that another user has created. */
-function checkOwner(path: string): void {
-  const log = join(path, 'data.mdb')
-  if (!existsSync(log)) throw new CannotStart('data', `${path} is not a server's data directory`)
-  const { uid } = statSync(log)
-  if (process.geteuid?.() === 0 && uid !== 0)
-    throw new CannotStart(
-      'data',
-      `${path} belongs to another user: run the command as that user, for example with sudo -u '#${uid}'`,
-    )
 }
 
 /**
