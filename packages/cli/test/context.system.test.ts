@@ -1,11 +1,12 @@
 /** Saved contexts: what they store, and how flags and variables override them. */
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
-import { lockForProcess } from '@jwp/transport'
+import { freePort, lockForProcess } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { withContext } from '#dist/context/active-context.js'
 import { runJwp } from './support/run-jwp.js'
@@ -68,6 +69,43 @@ test('a change names its context, and a context alone chooses no server to drain
   requests.length = 0
   t.regex((await jwp(['drain'])).stderr, /name the server to drain/)
   t.deepEqual(requests, [])
+})
+
+test("a command that leaves its context's address says where it goes", async (t) => {
+  const { jwp, ports } = await setUp(t)
+  await jwp(['context', 'use', 'prod'])
+  const stderrOf = async (...argv: string[]): Promise<string> => (await jwp(argv)).stderr
+  t.is(
+    await stderrOf('purge', 'chat', '-rp', ports.test),
+    `using 127.0.0.1:${ports.test}, not the address of the context prod\n`,
+  )
+  t.is(await stderrOf('purge', 'chat', '-rh', '127.0.0.1', '-rp', ports.prod), 'using the context prod\n')
+  t.regex(await stderrOf('purge', 'chat', '-rh', 'localhost'), /^using localhost:\d+, not the address/)
+  const unused = String(await freePort())
+  for (const argv of [
+    ['users', '-rp', unused],
+    ['tree', unused],
+    ['doctor', `127.0.0.1:${unused}`],
+  ])
+    t.regex(
+      await stderrOf(...argv),
+      new RegExp(`^note: \\S+:${unused} is not the address of the context`, 'm'),
+    )
+})
+
+test('a request for confirmation names the context, or the address that has replaced its own', async (t) => {
+  const { file, ports } = await setUp(t)
+  const questionWith = (...flags: string[]): string => {
+    const script = `
+      const { withContext } = await import('${import.meta.resolve('#dist/context/active-context.js')}')
+      const { isConfirmed } = await import('${import.meta.resolve('#dist/terminal/confirm.js')}')
+      withContext(${JSON.stringify(['--context=prod', ...flags])}, 'operator', ['rh', 'rp'])
+      await isConfirmed('Purge?')`
+    const options = { env: { JWP_CONTEXTS_FILE: file }, input: '', encoding: 'utf8' } as const
+    return spawnSync(process.execPath, ['--input-type=module', '-e', script], options).stderr
+  }
+  t.is(questionWith(), 'Purge in the context prod? [y/N] ')
+  t.is(questionWith(`--rp=${ports.test}`), `Purge in the cluster at 127.0.0.1:${ports.test}? [y/N] `)
 })
 
 test('contexts are listed and removed, and hold the paths of secrets only', async (t) => {

@@ -1,5 +1,6 @@
 /** Adds the selected context's flags to a command line, and names that context before a change. */
 import { visibleText } from '@jwp/protocol'
+import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { contextNamed, localContext, readContexts, type Context } from './context-file.js'
 
 /** Whether a command logs in as a user, or needs the operator's credentials. */
@@ -33,7 +34,9 @@ const overridesByUse: Readonly<Record<ContextUse, Overrides>> = {
 }
 
 /** A process runs one command, and so has one context. */
-let active: { readonly name: string; readonly added: readonly string[] } | undefined
+let active: { readonly name: string; readonly added: readonly string[]; readonly address: string } | undefined
+/** The address that the command goes to, which may differ from the context's and lead to another cluster. */
+let target = ''
 let isAnnounced = false
 
 /**
@@ -50,7 +53,9 @@ export function withContext(argv: readonly string[], use: ContextUse, known: rea
   if (name === localContext) return [...argv]
   const context = contextNamed(saved, name)
   const added = flagsToAdd(context, overridesByUse[use], given).filter((flag) => known.includes(flag))
-  active = { name, added }
+  const { rh = defaultHost, rp = defaultServerPort } = context
+  active = { name, added, address: `${rh}:${rp}` }
+  overrideAddress(`${given.get('rh') ?? rh}:${given.get('rp') ?? rp}`)
   const words = added.map((flag) => (context[flag] === true ? `--${flag}` : `--${flag}=${context[flag]}`))
   return [...words, ...argv]
 }
@@ -73,15 +78,27 @@ function flagsIn(argv: readonly string[]): Map<string, string> {
   return new Map(matches.flatMap((match) => (match === null ? [] : [[match[1]!, match[2] ?? '']])))
 }
 
-/** The name of the context in use, or undefined for the local one. */
-export const activeContext = (): string | undefined => active?.name
+/** Call if an argument names the server, as `host:port` or as a local port. */
+export function overrideAddress(address: string): void {
+  target = /^\d+$/.test(address) ? `${defaultHost}:${address}` : address
+}
+
+/** The context in use, or undefined for the local one. `elsewhere` is the address that has replaced the context's. */
+export function activeContext():
+  { readonly name: string; readonly elsewhere: string | undefined } | undefined {
+  const isOwn = target.toLowerCase() === active?.address.toLowerCase()
+  return active && { name: active.name, elsewhere: isOwn ? undefined : target }
+}
 
 /** Whether the context has supplied this flag. */
 export const isFromContext = (flag: string): boolean => active?.added.includes(flag) === true
 
-/** Call before a change. Prints the context's name once, on stderr. */
+/** Call before a change. Says once, on stderr, where it goes. */
 export function announceContext(): void {
-  if (active === undefined || isAnnounced) return
+  const { name, elsewhere } = activeContext() ?? {}
+  if (name === undefined || isAnnounced) return
   isAnnounced = true
-  process.stderr.write(`using the context ${visibleText(active.name)}\n`)
+  const used =
+    elsewhere === undefined ? `the context ${name}` : `${elsewhere}, not the address of the context ${name}`
+  process.stderr.write(`using ${visibleText(used)}\n`)
 }

@@ -11,12 +11,16 @@ export function printFailure(failure: CliFailure): void {
   process.stderr.write(`${palette('red', 'error:')} ${visibleText(failure.message)}\n`)
   if (failure.advice !== undefined)
     process.stderr.write(`${palette('cyan', 'try:')} ${visibleText(failure.advice)}\n`)
-  const context = activeContext()
+  const { name, elsewhere } = activeContext() ?? {}
+  const note =
+    elsewhere === undefined
+      ? `the context is ${name}; see "jwp context list"`
+      : `${elsewhere} is not the address of the context ${name}, whose other settings still apply; --context local omits them`
   if (
-    context !== undefined &&
+    name !== undefined &&
     (failure.exitCode === exitCodes.unreachable || failure.exitCode === exitCodes.refused)
   )
-    process.stderr.write(`note: the context is ${visibleText(context)}; see "jwp context list"\n`)
+    process.stderr.write(`note: ${visibleText(note)}\n`)
   if (process.env['JWP_DEBUG']) process.stderr.write(visibleLines(`${stackOf(failure)}\n`))
   notifySupervisor({
     type: 'failed',

@@ -1,6 +1,6 @@
 /** Every command names a server by `-rh` and `-rp`. Some also take it as an argument. */
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
-import { isFromContext } from '../context/active-context.js'
+import { isFromContext, overrideAddress } from '../context/active-context.js'
 import { CliFailure } from '../failure/cli-failure.js'
 
 /**
@@ -12,8 +12,10 @@ export function namedServer(
   argument: string | undefined,
   { host, port }: { readonly host: string; readonly port: number | undefined },
 ): string | undefined {
-  if (!isTyped(host, port) && (argument !== undefined || (port === undefined && host === defaultHost)))
+  if (!isTyped(host, port) && (argument !== undefined || (port === undefined && host === defaultHost))) {
+    if (argument !== undefined) overrideAddress(argument)
     return argument
+  }
   if (argument !== undefined)
     throw CliFailure.usage('name the server either by the argument or by -rh and -rp, not both')
   return `${/^[^[].*:/.test(host) ? `[${host}]` : host}:${port ?? defaultServerPort}`

@@ -4,9 +4,9 @@ import { activeContext } from '../context/active-context.js'
 /** Asks on stderr. Anything but a yes, including the end of the input, is a no. */
 export async function isConfirmed(question: string): Promise<boolean> {
   const { createInterface } = await import('node:readline')
-  const context = activeContext()
-  const asked =
-    context === undefined ? question : question.replace(/\??$/, () => ` in the context ${context}?`)
+  const { name, elsewhere } = activeContext() ?? {}
+  const where = elsewhere === undefined ? `in the context ${name}` : `in the cluster at ${elsewhere}`
+  const asked = name === undefined ? question : question.replace(/\??$/, () => ` ${where}?`)
   process.stderr.write(`${visibleText(asked)} [y/N] `)
   const lines = createInterface({ input: process.stdin })
   try {
