@@ -88,6 +88,19 @@ test('a list is added once, its output can be read again, and no account is ever
   t.regex((await cluster.run('log --admin')).stdout, /bob: add 3 users, from ann to lamp\n/)
 })
 
+test('decomposed and numeric names are added, and printed for a spreadsheet', async (t) => {
+  const cluster = await Cluster.start(t)
+  const { stdout, stderr } = await cluster.run('users add --from -', 'zoe\u0308\n007\n')
+  t.regex(stdout, /^\ufeffusername,password\nzoë,\w{24}\n"=""007""",\w{24}\n$/)
+  t.regex(stderr, /composed form.*\n.*\n.*printed as ="NAME".*: 007\n/)
+  for (const user of addedIn(await cluster.run('users add --from - --json', stdout)))
+    await cluster.logIn(user)
+  for (const line of ['add rene\u0301', 'passwd zoe\u0308'])
+    await cluster.logIn(addedIn(await cluster.run(`users ${line} --json`))[0]!)
+  t.is((await cluster.run('users ban zoe\u0308')).exitCode, 0)
+  t.regex((await cluster.run('users show zoë')).stdout, /banned/)
+})
+
 test('a bad line after the first thousand is named, and nobody is added', async (t) => {
   const cluster = await Cluster.start(t)
   await cluster.logIn(addedIn(await cluster.run('users add ann --json'))[0]!)

@@ -11,6 +11,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { printWarning } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
+import type { BadLine } from './list-layout.js'
 import {
   dropPending,
   keepPending,
@@ -19,8 +20,9 @@ import {
   type UserPassword,
 } from './pending-passwords.js'
 import { randomPassword } from './random-password.js'
+import { cellOf, needsFormula } from './spreadsheet-cells.js'
 import { addUsers, checkUsers, type NewUser } from './user-batches.js'
-import { badLines, readUserList, type BadLine, type ListedUser } from './user-list.js'
+import { badLines, readUserList, type ListedUser } from './user-list.js'
 
 export interface AddFromRequest {
   readonly server: OperatorClient
@@ -79,7 +81,8 @@ export async function addFrom({ server, from, randomSecret, as, json }: AddFromR
   ]
   await add(server, missing, { by: operatorName(as), hasFastHash })
   const known = users.filter(({ state }) => state !== 'other')
-  await printDurably(json ? jsonOf(known) : csvOf(known.filter(({ isGenerated }) => isGenerated)))
+  const generated = known.filter(({ isGenerated }) => isGenerated)
+  await printDurably(json ? jsonOf(known) : csvOf(generated))
   // An earlier run's file stays if it may have the password of an account that this list leaves out.
   const names = new Set(listed.map(({ username }) => username))
   for (const run of runs) if (run.users.every(({ username }) => names.has(username))) dropPending(run)
@@ -89,6 +92,10 @@ export async function addFrom({ server, from, randomSecret, as, json }: AddFromR
   warnOf(
     users.filter(({ state }) => state === 'other'),
     'not printed, because only "jwp users passwd" replaces a password',
+  )
+  warnOf(
+    generated.filter(({ username }) => !json && needsFormula(username)),
+    'printed as ="NAME", so that a spreadsheet keeps them (scripts should use --json)',
   )
   warnOf(
     users.filter(({ isBanned }) => isBanned),
@@ -159,9 +166,10 @@ const jsonOf = (users: readonly UserPassword[]): string =>
 
 /** In the form that `--from` reads. Generated passwords need no quotes. */
 function csvOf(users: readonly UserPassword[]): string {
-  const cell = (name: string): string => (/[",;]|^#/.test(name) ? `"${name.replaceAll('"', '""')}"` : name)
-  const rows = users.map(({ username, password }) => `${cell(username)},${password}\n`)
-  return rows.length === 0 ? '' : `username,password\n${rows.join('')}`
+  const rows = users.map(({ username, password }) => `${cellOf(username)},${password}\n`).join('')
+  // Without a byte order mark, Excel reads a file in the system's code page.
+  const mark = /\P{ASCII}/u.test(rows) ? '\ufeff' : ''
+  return rows === '' ? '' : `${mark}username,password\n${rows}`
 }
 
 const report = (text: string): void => void process.stderr.write(`${visibleText(text)}\n`)

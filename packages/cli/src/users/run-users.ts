@@ -55,8 +55,22 @@ export async function runUsers(request: UsersRequest): Promise<void> {
   if (change === undefined && action !== 'show')
     throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, ${changes.join(', ')}`)
   if (name === undefined) throw wrong(`${action} requires a user name`)
-  if (change === undefined) await show(name, request)
-  else await applyChange(change, name, request)
+  const username = await storedName(name, request.server)
+  if (change === undefined) await show(username, request)
+  else await applyChange(change, username, request)
+}
+
+/** Accented names are stored composed (NFC). Only an account of the first release can have the decomposed form. */
+async function storedName(typed: string, server: OperatorClient): Promise<string> {
+  const composed = typed.normalize('NFC')
+  if (composed === typed) return typed
+  return server.ask(`/users?name=${encodeURIComponent(typed)}`).then(
+    () => typed,
+    (error: unknown) => {
+      if (error instanceof RequestRejected) return composed
+      throw error
+    },
+  )
 }
 
 const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp users ban aaron --reason 'spam'")

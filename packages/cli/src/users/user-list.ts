@@ -5,6 +5,17 @@ import { maxSecretBytes, maxUsernameBytes, utf8Length } from '@jwp/protocol'
 import { CsvError, parse } from 'csv-parse/sync'
 import { inputLines } from '../client/input-lines.js'
 import { CliFailure } from '../failure/cli-failure.js'
+import {
+  headingOf,
+  isComment,
+  layoutOf,
+  likelyHeading,
+  likelyPasswordHeading,
+  separators,
+  type BadLine,
+  type Layout,
+} from './list-layout.js'
+import { textOf, whyDamaged } from './spreadsheet-cells.js'
 
 export interface ListedUser {
   readonly line: number
@@ -15,41 +26,18 @@ export interface ListedUser {
 
 export interface UserList {
   readonly users: readonly ListedUser[]
-  /** What was left out, in case the operator meant it as a user. */
+  /** How the file was read, in case the operator meant something else. */
   readonly notes: readonly string[]
 }
-
-export type BadLine = readonly [line: number, why: string]
 
 interface Row {
   readonly line: number
   readonly cells: readonly string[]
 }
 
-/** Where the names and passwords are. */
-interface Layout {
-  readonly delimiter: string
-  /** The header's line, or 0. */
-  readonly headerLine: number
-  readonly nameAt: number
-  readonly passwordAt: number
-  readonly width: number
-}
-
 const maxFileBytes = 16 * 1_048_576
 const maxShownLines = 5
-/** Titles and empty lines may precede the header. */
-const headerWithinLines = 20
-/** Headings, without case, spaces and punctuation. The first that a header has is its column of names. */
-const nameHeadings = ['username', 'usernames', 'user', 'login', 'users', 'name', 'names']
-const passwordHeadings = ['password', 'passwords', 'secret', 'passwd', 'pass', 'pwd']
-/** Headings that name no column for certain, but that hardly anyone chooses as a user name or a password. */
-const likelyHeading =
-  /^(mqtt)?((user|login|account|client|device|sensor|serial|host|benutzer|gerät|utilisateur|usuario)(name|id|number|no)?|id|imei|mac(address)?|e?mail|nom|nombre)s?$/
-const likelyPasswordHeading =
-  /^\p{L}*(passwor[dt]s?|kennwort|motdepasse|contraseña|wachtwoord|senha|hasło|lösenord|пароль|密码|パスワード)$/u
 const addHeader = 'begin the list with the line "username", or "username,password"'
-const separators = /[,;\t]/
 
 /** @param path "-" for standard input @throws CliFailure */
 export async function readUserList(path: string): Promise<UserList> {
@@ -88,19 +76,25 @@ async function readBytes(path: string): Promise<Buffer> {
 }
 
 function parseUserList(path: string, given: readonly string[]): UserList {
-  // Besides comments, drop byte order marks, Markdown fences, the Ctrl-Z of DOS tools, and Excel's hint at the delimiter.
+  // Drop byte order marks, Markdown fences, the Ctrl-Z of DOS tools, and Excel's hint at the delimiter.
   const lines = given
     .map((line) => line.replace(/^\ufeff+/, ''))
-    .map((line) => (line === '\x1a' || /^("?sep=.\W*$|\s*#+(\s|$)|```\w*$)/i.test(line) ? '' : line))
-  const layout = layoutOf(path, lines)
+    .map((line) => (line === '\x1a' || /^("?sep=.\W*$|```\w*$)/i.test(line) ? '' : line))
+  const layout = layoutOf(lines)
+  if (!('delimiter' in layout)) throw badLines(path, [layout])
   const { headerLine, nameAt, passwordAt } = layout
   const users: ListedUser[] = []
   const bad: BadLine[] = []
   const lineOf = new Map<string, number>()
-  for (const { line, cells } of rowsOf(path, lines.fill('', 0, headerLine), layout.delimiter)) {
+  const rows = rowsOf(
+    path,
+    lines.map((line, k) => (k < headerLine || isComment(line) ? '' : line)),
+    layout.delimiter,
+  )
+  for (const { line, cells } of rows) {
     const user = {
       line,
-      username: textOf(cells[nameAt]).trim(),
+      username: textOf(cells[nameAt]).trim().normalize('NFC'),
       password: textOf(cells[passwordAt]) || undefined,
     }
     const first = lineOf.get(user.username)
@@ -114,13 +108,32 @@ function parseUserList(path: string, given: readonly string[]): UserList {
     users.push(user)
   }
   if (bad.length > 0) throw badLines(path, bad)
+  if (headerLine === 0 && users.length > 0 && areRowNumbers(users))
+    throw badLines(path, [
+      [users[0]!.line, `the first column looks like row numbers: if they are the names, ${addHeader}`],
+    ])
   if (users.length === 0)
     throw CliFailure.usage(`${nameOf(path)} lists no users`, 'write a name per line, or "name,password"')
-  return { users, notes: headerLine === 0 ? [] : [`the users begin after the header on line ${headerLine}`] }
+  const isDecomposed = rows.some(({ cells }) => cells[nameAt] !== cells[nameAt]?.normalize('NFC'))
+  return { users, notes: [...notesOn(layout), ...(isDecomposed ? [composedNames] : [])] }
 }
 
-/** Spreadsheets keep leading zeros by writing `="007"`. */
-const textOf = (cell = ''): string => /^="(.*)"$/.exec(cell)?.[1] ?? cell
+const composedNames =
+  "accented names are stored in Unicode's composed form (NFC), in which clients must send them"
+
+function notesOn({ headerLine, titles, nameAt, passwordAt, width }: Layout): string[] {
+  const columns =
+    width > 2 && passwordAt !== -1
+      ? `, with names from "${titles[nameAt]}" and passwords from "${titles[passwordAt]}"`
+      : ''
+  return headerLine === 0 ? [] : [`the users begin after the header on line ${headerLine}${columns}`]
+}
+
+/** The column beside row numbers holds names, which would become passwords. */
+const areRowNumbers = (users: readonly ListedUser[]): boolean =>
+  [0, 1].some((first) =>
+    users.every(({ username, password }, k) => username === `${first + k}` && password !== undefined),
+  )
 
 function whyBadRow(
   cells: readonly string[],
@@ -131,7 +144,11 @@ function whyBadRow(
     return headerLine === 0
       ? 'expected a name and at most a password: quote a password that contains the separator, or add a header such as "username,password,notes"'
       : 'there are more cells than in the header: quote a password that contains the separator'
-  if (/^\s*#/.test(text)) return 'a comment begins with "# ", and a name that begins with "#" needs quotes'
+  if (/^\s*#/.test(text))
+    return (
+      whyDamaged(cells[0]!, 'name') ??
+      'a comment begins with "# ", and a name that begins with "#" needs quotes'
+    )
   if (cells.length === 1 && !text.includes('"') && separators.test(cells[0]!))
     return 'the separator is not that of the other lines'
   return undefined
@@ -143,11 +160,9 @@ function whyBadUser({ username, password = '' }: ListedUser): string | undefined
     return "this is a hash from another program's password file, which cannot be imported"
   if (utf8Length(username) > maxUsernameBytes) return `the name has more than ${maxUsernameBytes} bytes`
   if (utf8Length(password) > maxSecretBytes) return `the password has more than ${maxSecretBytes} bytes`
-  if ([username, password].some((cell) => /^\d([.,]\d+)?E\+\d+$/.test(cell)))
-    return 'a spreadsheet has rounded a long number here: format the column as text'
   if (['username', 'password'].includes(headingOf(username)))
     return 'this looks like a header, which must come first'
-  return undefined
+  return whyDamaged(username, 'name') ?? whyDamaged(password, 'password')
 }
 
 /** Without a header, a title or an unknown header would become an account, perhaps with a password that anyone can guess. */
@@ -163,36 +178,6 @@ function whyMaybeNoUser(
   if (isFirst && (likelyHeading.test(headingOf(username)) || likelyPasswordHeading.test(headingOf(password))))
     return `this looks like a header, but not one that names the columns: ${addHeader}`
   return undefined
-}
-
-const headingOf = (cell: string): string => cell.toLowerCase().replace(/[\s_*:.-]/g, '')
-
-function layoutOf(path: string, lines: readonly string[]): Layout {
-  let isFirst = true
-  for (const [k, line] of lines.slice(0, headerWithinLines).entries()) {
-    const delimiter = /[,;\t|]/.exec(line.replace(/"[^"]*"/g, ''))?.[0] ?? ','
-    const headings = line
-      .replace(/"([^"]*)"/g, (_, text: string) => text.replaceAll(delimiter, ' '))
-      .split(delimiter)
-      .map(headingOf)
-    const filled = headings.filter((heading) => heading !== '')
-    const [nameAt = -1] = nameHeadings.map((name) => headings.indexOf(name)).filter((at) => at !== -1)
-    const passwordAt = headings.findIndex((heading) => passwordHeadings.includes(heading))
-    const header = { delimiter, headerLine: k + 1, nameAt, passwordAt, width: headings.length }
-    // A later line is the header only if all lines above it can be titles, rather than users with passwords.
-    if (nameAt !== -1 && passwordAt !== -1) return header
-    if (isFirst && nameAt !== -1 && filled.length === 1) return header
-    if (isFirst && filled.length > 1 && (nameAt !== -1 || /^passwords?$/.test(headings[passwordAt] ?? '')))
-      throw badLines(path, [
-        [k + 1, 'a header must name the columns "username" and "password", whose cells may be empty'],
-      ])
-    if (filled.length > 1) break
-    isFirst &&= filled.length === 0
-  }
-  // The name comes first, so the first separator is the file's: a password may contain the others.
-  const delimiter =
-    lines.map((line) => separators.exec(line.replace(/^\s*"[^"]*"/, '').trim())).find(Boolean)?.[0] ?? ','
-  return { delimiter, headerLine: 0, nameAt: 0, passwordAt: 1, width: 2 }
 }
 
 /** The rows that are not empty. Spaces around a cell count only within quotes. */
