@@ -21,7 +21,14 @@ import { isBundleNew } from './bin/bundle.js'
 const here = fileURLToPath(new URL('.', import.meta.url))
 
 /** Packages that are not bundled, because they contain native binaries or are needed late or never. */
-const externalPackages = ['msgpackr-extract', 'prom-client', 'fs-native-extensions', 'typescript']
+const externalPackages = [
+  '@peculiar/x509',
+  'reflect-metadata',
+  'msgpackr-extract',
+  'prom-client',
+  'fs-native-extensions',
+  'typescript',
+]
 
 /** Keeps the signal handlers in a separate file, so that they are installed before the bundle is read. */
 const earlySignals = {

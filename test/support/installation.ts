@@ -35,6 +35,11 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
   const demo = await run(jwp, ['demo', '--rate', '100', '--json'], { cwd: home, env })
   t.like(JSON.parse(demo.stdout), { ok: true })
 
+  // The certificate library and the deployment files are outside the bundle.
+  const contexts = { ...env, JWP_CONTEXTS_FILE: join(home, 'contexts.json') }
+  await run(jwp, ['init', 'prod', '--hosts', 'alpha,beta,gamma'], { cwd: home, env: contexts })
+  t.true(existsSync(join(home, 'prod/alpha/jwp-etcd.service')))
+
   // Exercise the parts outside the bundle: the storage, lock, token and metrics libraries, and the browser files.
   const key = join(cluster.folder, 'issuer.pem')
   writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))

@@ -17,6 +17,8 @@ import DemoCommand from './commands/demo.js'
 import DoctorCommand from './commands/doctor.js'
 import DowngradeCommand from './commands/downgrade.js'
 import DrainCommand from './commands/drain.js'
+import EtcdCommand from './commands/etcd.js'
+import InitCommand from './commands/init.js'
 import LevelCommand from './commands/level.js'
 import EventsCommand from './commands/events.js'
 import GetCommand from './commands/get.js'
@@ -44,7 +46,15 @@ type Commands = Readonly<Record<string, Command.Class>>
 
 /** The sections of `jwp --help`, in order. */
 export const commandGroups: Readonly<Record<string, Commands>> = {
-  'RUN A CLUSTER': { up: UpCommand, server: ServerCommand, clock: ClockCommand, config: ConfigCommand },
+  'RUN A CLUSTER': {
+    up: UpCommand,
+
+    server: ServerCommand,
+    clock: ClockCommand,
+    init: InitCommand,
+    etcd: EtcdCommand,
+    config: ConfigCommand,
+  },
   'PUBLISH AND SUBSCRIBE': {
     client: ClientCommand,
     sub: SubCommand,

@@ -65,6 +65,8 @@ test('every command that talks to a server takes -rh and -rp, and none reads an 
     'config',
     'demo',
     'downgrade',
+    'etcd',
+    'init',
     'restore',
     'sim',
     'up',

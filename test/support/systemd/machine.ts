@@ -38,8 +38,8 @@ export class SystemdMachine {
       this.write(`${unit}.log`, '')
       this.override(unit, 'log', `StandardOutput=append:/run/test/${unit}.log`)
     }
-    for (const file of ['clock.yaml', 'server.yaml'])
-      this.write(`jwp/${file}`, readFileSync(inCheckout(`deploy/systemd/${file}`), 'utf8'))
+    this.write('jwp/clock.yaml', 'data: /var/lib/jwp-clock\n')
+    this.write('jwp/server.yaml', 'lp: 3781\nlh: alpha\nclock: alpha:3779\ndata: /var/lib/jwp-server\n')
   }
 
   /** Writes a file; those in `jwp/` appear in /etc/jwp. @returns its path outside the container */

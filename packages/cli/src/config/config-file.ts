@@ -32,7 +32,8 @@ export function readConfigFile(path: string, service: Service): GivenValues {
   return readYamlFile(path, configLimits, (root) => settingsIn(root, path, service))
 }
 
-function settingsIn(root: YamlValue, path: string, service: Service): GivenValues {
+/** @throws CliFailure that names the line */
+export function settingsIn(root: YamlValue, path: string, service: Service): GivenValues {
   // Reject an empty file, which a failed template or an interrupted write may leave. The server would otherwise start
   // without its access restrictions.
   if (root.type === 'empty')
