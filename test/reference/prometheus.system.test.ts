@@ -16,7 +16,7 @@ import { MqttJs } from '../support/reference/stock/mqtt-js.js'
 import { StrictCluster } from '../support/reference/strict-cluster.js'
 
 // The long timeout keeps a busy machine from causing a failover, and gives messages time to pile up in a partition.
-const deployment = new JwpDeployment({ 'silence-limit': '15s', 'mqtt-max-sessions': 20 })
+const deployment = new JwpDeployment({ strict: false, 'silence-limit': '15s', 'mqtt-max-sessions': 20 })
 const { site, jwp } = deployment
 let prometheus: Prometheus
 let staging: StrictCluster

@@ -7,7 +7,7 @@ const retentionMs = 3_000
 
 onJwpAndMosquitto(
   'sessions at the healthy servers lose nothing when a host returns after longer than the retention',
-  { 'retention-age': `${retentionMs}ms` },
+  { strict: false, 'retention-age': `${retentionMs}ms` },
   async (t, deployment) => {
     const { site } = deployment
     const outpost = await site.addClientHost('outpost')

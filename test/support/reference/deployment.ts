@@ -1,7 +1,9 @@
 /**
- * The reference deployment: JWP on three hosts behind HAProxy and nginx, with its faults. Faults of links are in
+ * The reference deployment: the output of `jwp init` on three hosts behind HAProxy and nginx, with its faults. Faults of links are in
  * `site.network`, and those of disks and single programs in `Host` and `Program`.
  */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { User } from './credentials.js'
 import type { Host } from './host.js'
 import { JwpServers, type Settings } from './jwp-servers.js'
@@ -51,11 +53,10 @@ export abstract class Deployment {
 export class JwpDeployment extends Deployment {
   readonly jwp: JwpServers
 
-  /** @param settings additions to every server.yaml */
+  /** @param settings additions to every server.yaml; `strict: false` gives the default mode */
   constructor(settings: Settings = {}) {
     super()
     this.jwp = new JwpServers(this.site, settings)
-    this.site.credentials.installCertificate(this.site.proxy, 'proxy')
   }
 
   async start(): Promise<void> {
@@ -81,7 +82,12 @@ export class JwpDeployment extends Deployment {
   }
 
   protected async startServices(host: Host): Promise<void> {
-    if (host === this.site.proxy) await Promise.all([startHaproxy(host), startNginx(host)])
+    const generated = (file: string): string => readFileSync(join(this.jwp.folder, 'proxy', file), 'utf8')
+    if (host === this.site.proxy)
+      await Promise.all([
+        startHaproxy(host, generated('haproxy.cfg')),
+        startNginx(host, generated('nginx.conf')),
+      ])
     else if (this.site.servers.includes(host)) await this.jwp.startUnits(host)
   }
 }

@@ -1,60 +1,47 @@
-/** The clock and the three servers, set up as the deployment guide and the checklist say. */
-import { readFileSync } from 'node:fs'
+/** The servers, clocks and etcd members of the reference deployment, with the files that `jwp init` writes. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { ServerStatus } from '@jwp/protocol'
 import { eventually } from '@jwp/transport'
-import { parse, stringify } from 'yaml'
-import { caFile, publicName, topicsOfUser, users } from './credentials.js'
+import { stringify } from 'yaml'
+import { caFile, topicsOfUser, users } from './credentials.js'
 import type { Host } from './host.js'
-import { inCheckout } from './paths.js'
+import { initCluster, type Settings } from './init-cluster.js'
+import { jwpScript } from './paths.js'
 import type { Program } from './program.js'
-import { proxyAddresses, type Site } from './site.js'
+import type { Site } from './site.js'
 
-/** Keys and values of a configuration file. */
-export type Settings = Readonly<Record<string, unknown>>
+export type { Settings }
 
-const tls = {
-  'tls-cert': '/etc/jwp/server.crt',
-  'tls-key': '/etc/jwp/server.key',
-  'tls-ca': caFile,
-}
-const tlsFlags = Object.entries(tls).flatMap(([flag, file]) => [`--${flag}`, file])
-
-const lockedDown = { ...tls, anonymous: 'deny', registration: 'closed', access: 'closed' }
-
-const behindProxies = {
-  balance: false,
-  'allow-host': publicName,
-  'trusted-address': proxyAddresses.nginx,
-  'proxy-protocol-from': proxyAddresses.haproxy,
-}
+const tlsFlags = ['--tls-cert', '/etc/jwp/server.crt', '--tls-key', '/etc/jwp/server.key', '--tls-ca', caFile]
 
 /** About 3,000 short messages fill the log. */
 const smallLimits = { 'retention-age': '30s', 'retention-bytes': '1MiB', 'history-bytes': '256MiB' }
 
-const shipped = (file: string) =>
-  parse(readFileSync(inCheckout(`deploy/systemd/${file}`), 'utf8')) as Settings
-
 export class JwpServers {
-  /** The `jwp` script for the next start of a server. Change it to run another release. */
-  program = inCheckout('packages/cli/bin/jwp.js')
+  /** The `jwp` script for the next start of a server or clock. Change it to run another release. */
+  program = jwpScript
+  /** The folder that `jwp init` has written. */
+  readonly folder: string
   readonly #site: Site
 
-  /** @param settings additions to every server.yaml */
+  /** @param settings additions to every server.yaml; `strict: false` gives the default mode, with one clock */
   constructor(site: Site, settings: Settings) {
     this.#site = site
-    for (const host of site.servers) {
-      site.credentials.installCertificate(host, 'server')
-      const own = { lh: host.name, ...lockedDown, ...behindProxies, ...smallLimits, ...settings }
-      host.configure('server.yaml', stringify({ ...shipped('server.yaml'), ...own }))
-      host.environment['JWP_OPERATOR_TOKEN'] = site.credentials.operatorToken
-    }
-    this.#clockHost.configure('clock.yaml', stringify({ ...shipped('clock.yaml'), ...tls }))
+    this.folder = initCluster(site, { ...smallLimits, ...settings })
+    for (const host of [...site.servers, site.proxy])
+      for (const file of readdirSync(join(this.folder, host.name)))
+        host.configure(file, readFileSync(join(this.folder, host.name, file)))
+    for (const host of site.servers) host.environment['JWP_OPERATOR_TOKEN'] = site.credentials.operatorToken
+  }
+
+  get clockHosts(): Host[] {
+    return this.#site.servers.filter((host) => this.#unitOf(host, 'clock') !== undefined)
   }
 
   /** Founds the cluster, and adds the users and their ACLs. */
   async install(): Promise<void> {
-    await this.startClock()
-    await Promise.all(this.#site.servers.map((host) => this.start(host)))
+    await Promise.all(this.#site.servers.map((host) => this.startUnits(host)))
     await this.untilOneTree()
     const host = this.#site.alpha
     const rules = users.flatMap((user) =>
@@ -69,16 +56,25 @@ export class JwpServers {
     )
   }
 
-  /** Starts what systemd would start when this host boots. */
+  /** Starts what systemd would start when this host boots, and waits until its server is healthy. */
   async startUnits(host: Host): Promise<void> {
-    if (host === this.#clockHost) await this.startClock()
-    await this.start(host)
+    if (this.#unitOf(host, 'etcd') !== undefined) this.startEtcd(host)
+    await Promise.all([this.clockHosts.includes(host) && this.startClock(host), this.start(host)])
   }
 
-  async startClock(): Promise<void> {
-    const host = this.#clockHost
+  startEtcd(host: Host): Program {
+    return this.#startUnit(host, 'etcd')
+  }
+
+  async startClock(host = this.#site.alpha): Promise<void> {
     const clock = this.#startUnit(host, 'clock')
     await clock.until('is healthy', async () => (await this.#get(host, '/healthz', 3779)) !== undefined)
+  }
+
+  /** Runs etcdctl against a host's etcd member, with that host's certificate. */
+  etcdctl(host: Host, ...argv: string[]): Promise<string> {
+    const tls = ['--cacert=/etc/jwp/etcd-ca.crt', '--cert=/etc/jwp/etcd.crt', '--key=/etc/jwp/etcd.key']
+    return host.run(['etcdctl', `--endpoints=https://${host.name}:3777`, ...tls, ...argv])
   }
 
   /** Starts a host's server, and waits until it is healthy. */
@@ -126,17 +122,22 @@ export class JwpServers {
     return eventually(`${hosts.map(({ name }) => name).join(', ')} are one tree`, findRoot, undefined, 100)
   }
 
-  get #clockHost(): Host {
-    return this.#site.alpha
+  #unitOf(host: Host, name: string): string | undefined {
+    const file = join(this.folder, host.name, `jwp-${name}.service`)
+    return existsSync(file) ? readFileSync(file, 'utf8') : undefined
   }
 
-  /** Runs the command of a unit in deploy/systemd, but without its sandbox and its automatic restart. */
-  #startUnit(host: Host, name: 'clock' | 'server'): Program {
+  /** Runs the commands of a unit, but without its sandbox and its automatic restart. */
+  #startUnit(host: Host, name: 'etcd' | 'clock' | 'server'): Program {
     if (host.programs.get(name)?.isGone === false) throw new Error(`the ${name} on ${host.name} is running`)
-    const { serverSecret, httpToken } = this.#site.credentials
-    return host.start(name, [process.execPath, this.program, name, '--config', `/etc/jwp/${name}.yaml`], {
-      JWP_SECRET: serverSecret,
-      JWP_HTTP_TOKEN: httpToken,
+    const unit = this.#unitOf(host, name)!.replaceAll('/usr/local/bin/jwp', '"$NODE" "$SCRIPT"')
+    const [before, main] = ['ExecStartPre', 'ExecStart'].map(
+      (key) => new RegExp(`^${key}=(.*)`, 'm').exec(unit)?.[1],
+    )
+    const script = `${before === undefined ? '' : `setpriv --pdeathsig=KILL ${before}; `}exec ${main}`
+    return host.start(name, ['sh', '-ec', script], {
+      NODE: process.execPath,
+      SCRIPT: name === 'etcd' ? jwpScript : this.program,
       JWP_RUNTIME_DIR: `/run/jwp-${name}`,
     })
   }

@@ -14,7 +14,8 @@ export async function startHaproxy(
   configuration = shippedProxyFile('haproxy.cfg'),
 ): Promise<void> {
   const file = host.configure('haproxy.cfg', configuration)
-  await untilListening(host, host.start('haproxy', ['haproxy', '-db', '-f', file]), proxyPorts.mqtt)
+  // The worker changes its user, and so would outlive this process. It ends with its master.
+  await untilListening(host, host.start('haproxy', ['haproxy', '-W', '-db', '-f', file]), proxyPorts.mqtt)
 }
 
 export async function startNginx(host: Host, configuration = shippedProxyFile('nginx.conf')): Promise<void> {

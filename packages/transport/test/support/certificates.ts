@@ -47,6 +47,11 @@ export class TestAuthority {
     writeFileSync(this.ca, (parent ?? this).#sign(name, this.#keys.publicKey, days, isCa))
   }
 
+  /** The CA's private key, as PEM. */
+  get key(): string {
+    return this.#keys.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+  }
+
   /**
    * @param days until it expires; negative for an expired certificate.
    * @param serverOnly its extended key usage is serverAuth alone, as public CAs issue it
