@@ -26,7 +26,7 @@ export class Clients {
 
   constructor(
     private readonly site: Site,
-    private readonly shared: Omit<ProgramSettings, 'file' | 'names'>,
+    private readonly shared: Omit<ProgramSettings, 'file' | 'names' | 'servers'>,
     out: string,
   ) {
     this.#folder = join(out, 'observations')
@@ -69,9 +69,9 @@ export class Clients {
     if (gone !== undefined) throw new Error(`${gone.name} has exited: ${gone.printed.slice(-2_000)}`)
   }
 
-  async readRetained(): Promise<void> {
-    const servers = this.site.servers.map(({ name }) => name)
-    await this.site.client.run(this.#commandOf('retained-reader', servers), trustingTheCa)
+  /** Reads at every server what it stores of the tenant's messages, and perhaps the devices' retained messages. */
+  async readStores(...also: 'devices'[]): Promise<void> {
+    await this.site.client.run(this.#commandOf('store-reader', also), trustingTheCa)
   }
 
   /** Call before the servers stop, or the clients would record that too. */
@@ -89,7 +89,13 @@ export class Clients {
   }
 
   #commandOf(program: string, names: readonly string[], file = program): string[] {
-    const settings: ProgramSettings = { ...this.shared, names, file: join(this.#folder, `${file}.jsonl`) }
+    const servers = this.site.servers.map(({ name }) => name)
+    const settings: ProgramSettings = {
+      ...this.shared,
+      names,
+      servers,
+      file: join(this.#folder, `${file}.jsonl`),
+    }
     return [
       process.execPath,
       fileURLToPath(new URL(`programs/${program}.js`, import.meta.url)),
@@ -134,7 +140,7 @@ export class Clients {
       const note = (client, sight) => observations.push({ atMs: Date.now(), client, ...sight })
       const { connect } = await import(URL.createObjectURL(new Blob([${library}], { type: 'text/javascript' })))
       const connection = await connect({ username: '${name}', secret: '${this.#passwordOf(name)}' })
-      ;(${watchConnection.toString()})(connection, '${name}', note)
+      ;(${watchConnection.toString()})(connection, '${name}', note, 'nginx')
       globalThis.send = await (${joinChat.toString()})(connection, '${name}', note)`
     const phone = await Phone.open({ site: this.site, pageScript }, name)
     this.#phones.push(phone)

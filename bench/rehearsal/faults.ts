@@ -2,6 +2,7 @@
 import type { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'
 import { startHaproxy, startNginx } from '#support/reference/proxies.js'
+import type { Balancer } from '#support/rehearsal/observations.js'
 import { pause } from '../processes.js'
 import type { Operator } from './operator.js'
 import { startSteeredHaproxy } from './steering.js'
@@ -18,7 +19,9 @@ export interface Strike extends Pick<PlannedFault, 'forMs' | 'cutsClients'> {
 
 export interface Fault {
   /** What it strikes, if that is not one server. */
-  readonly strikes?: 'all servers' | 'no server'
+  readonly strikes?: 'all servers' | 'no server' | Balancer
+  /** The whole host stops answering. */
+  readonly isSilent?: boolean
   /** The server's process ends. */
   readonly restarts?: boolean
   /** Resolves when the fault has ended. */
@@ -57,8 +60,8 @@ async function overflow(strike: Strike): Promise<void> {
     await operator.publishFirmware(side, logBytes)
 }
 
-const restartProxy = (name: string, start: (host: Host) => Promise<void>): Fault => ({
-  strikes: 'all servers',
+const restartProxy = (name: Balancer, start: (host: Host) => Promise<void>): Fault => ({
+  strikes: name,
   inject: between(
     ({ deployment }) => deployment.site.proxy.programs.get(name)!.crash(),
     ({ deployment }) => start(deployment.site.proxy),
@@ -69,22 +72,46 @@ const restartProxy = (name: string, start: (host: Host) => Promise<void>): Fault
 export const restartHaproxyTowards = (server: Host): Fault =>
   restartProxy('haproxy', (proxy) => startSteeredHaproxy(proxy, [server]))
 
-/** A full disk stops the server, and perhaps the clock. This starts them again, as systemd would. */
+/** A full disk stops the server, and perhaps the clock and etcd. This starts them again, as systemd would. */
 async function freeDisk({ deployment, host }: Strike): Promise<void> {
   await host.shell('rm /var/lib/filler')
   // A process that has already met the full disk may still be handing over its clients.
   await pause(5_000)
-  if (host.programs.get('clock')?.isGone === true) await deployment.jwp.startClock()
+  if (host.programs.get('etcd')?.isGone === true) deployment.jwp.startEtcd(host)
+  if (host.programs.get('clock')?.isGone === true) await deployment.jwp.startClock(host)
   if (deployment.server(host).isGone) await deployment.startServer(host)
 }
+
+/** The default mode has a single clock. */
+const clockHostOf = ({ deployment: { jwp }, host }: Strike): Host =>
+  jwp.clockHosts.includes(host) ? host : jwp.clockHosts[0]!
 
 export const faults: Readonly<Record<FaultKind, Fault>> = {
   kill: { restarts: true, inject: between(crash, startServer) },
   'kill-host': {
+    isSilent: true,
     restarts: true,
     inject: between(
       ({ deployment, host }) => deployment.site.powerOff(host),
       ({ deployment, host }) => deployment.bootHost(host),
+    ),
+  },
+  'isolate-host': {
+    isSilent: true,
+    inject: between(
+      ({ deployment, host }) => deployment.site.network.isolate(host),
+      ({ deployment }) => deployment.site.network.heal(),
+    ),
+  },
+  'replace-host': {
+    isSilent: true,
+    restarts: true,
+    inject: between(
+      ({ deployment, host }) => deployment.site.powerOff(host),
+      async ({ deployment, host }) => {
+        await host.newDisk()
+        await deployment.bootHost(host)
+      },
     ),
   },
   pause: {
@@ -94,6 +121,7 @@ export const faults: Readonly<Record<FaultKind, Fault>> = {
     ),
   },
   'pause-host': {
+    isSilent: true,
     inject: between(
       ({ deployment, host }) => deployment.site.suspend(host),
       ({ deployment, host }) => deployment.site.resume(host),
@@ -138,8 +166,8 @@ export const faults: Readonly<Record<FaultKind, Fault>> = {
   'restart-clock': {
     strikes: 'no server',
     inject: between(
-      ({ deployment }) => deployment.site.alpha.programs.get('clock')!.crash(),
-      ({ deployment }) => deployment.jwp.startClock(),
+      (strike) => clockHostOf(strike).programs.get('clock')!.crash(),
+      (strike) => strike.deployment.jwp.startClock(clockHostOf(strike)),
     ),
   },
 }

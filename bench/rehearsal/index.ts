@@ -13,7 +13,7 @@ import { reportOf } from './report.js'
 import { Rehearsal } from './run.js'
 import { faultKinds, type FaultKind } from './schedule.js'
 
-export const rehearsalUsage = `npm run bench -- rehearsal [--minutes 60] [--seed N] [--strict] [--upgrade] [--out FOLDER]
+export const rehearsalUsage = `npm run bench -- rehearsal [--minutes 60] [--seed N] [--no-strict] [--upgrade] [--out FOLDER]
     [--devices 2000] [--rate 7] [--faults KIND,…] [--program FILE] [--screenshots FOLDER]
                                                     production with faults, audited by its clients (needs root)
 npm run bench -- rehearsal --audit FOLDER           audit and draw a finished run again
@@ -33,7 +33,12 @@ export async function runRehearsal(argv: readonly string[]): Promise<number> {
     await new Rehearsal(options, folder).run()
   }
   const run = readRun(folder)
-  const { text, hasPassed } = reportOf(run, await auditFolder(folder))
+  const verdict = await auditFolder(folder)
+  const { text, hasPassed } = reportOf(run, verdict)
+  const violations = verdict.violations.map(({ kind, text, fromMs, toMs }) =>
+    JSON.stringify({ kind, text, fromMs, toMs }),
+  )
+  writeFileSync(join(folder, 'violations.jsonl'), violations.map((line) => `${line}\n`).join(''))
   writeFileSync(join(folder, 'rehearsal.svg'), drawSamples(run))
   writeFileSync(join(folder, 'report.txt'), text)
   process.stdout.write(text)
@@ -57,6 +62,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
       out: text,
       audit: text,
       strict: toggle,
+      'no-strict': toggle,
       upgrade: toggle,
     },
   })
@@ -69,6 +75,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
   const rate = Number(values.rate ?? 7)
   if (!(rate >= 1 && rate <= 500)) throw new Error('--rate takes a number from 1 to 500')
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error('--seed takes a whole number')
+  if (values.strict && values['no-strict']) throw new Error('give --strict or --no-strict, not both')
   const kinds = (values.faults?.split(',') ?? faultKinds) as FaultKind[]
   if (!kinds.every((kind) => faultKinds.includes(kind)))
     throw new Error(`--faults takes some of ${faultKinds.join(',')}`)
@@ -85,7 +92,7 @@ function parse(argv: readonly string[]): { options?: RehearsalOptions; folder: s
       kinds,
       program,
       screenshots,
-      isStrict: values.strict,
+      isStrict: !values['no-strict'],
       upgrades: values.upgrade,
     },
     folder,

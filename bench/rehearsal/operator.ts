@@ -8,6 +8,7 @@ import type { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'
 import { inCheckout } from '#support/reference/paths.js'
 import { proxyPorts } from '#support/reference/proxies.js'
+import type { Recorder } from '#support/rehearsal/observations.js'
 import { aclRules, deviceNames, users } from './population.js'
 
 const jwpFile = inCheckout('packages/cli/bin/jwp.js')
@@ -31,7 +32,7 @@ export class Operator {
     return join(this.deployment.site.folder, 'passwords.json')
   }
 
-  /** Saves the context, and adds the users, their ACLs and Socket.IO's retention policy. */
+  /** Saves the context, and adds the users, their ACLs and the retention policies. */
   async setUp(devices: number): Promise<void> {
     const { site } = this.deployment
     this.#laptop = await site.addClientHost('laptop')
@@ -46,7 +47,8 @@ export class Operator {
       await this.#laptop.shell(`jwp users add --from ${list} --json >'${this.passwordsFile}'`)
     }
     await this.#applyAcl([])
-    await this.run('retention', 'set', 'socket.io/#', '--age', '5min')
+    for (const filter of ['socket.io/#', 'tenant/#'])
+      await this.run('retention', 'set', filter, '--age', '5min')
   }
 
   run(...argv: string[]): Promise<string> {
@@ -56,8 +58,8 @@ export class Operator {
       : this.#laptop.run(['jwp', ...argv])
   }
 
-  /** The users who are connected to these servers. */
-  async clientsAt(hosts: readonly Host[]): Promise<string[]> {
+  /** The users who are connected to this server. */
+  async clientsAt(host: Host): Promise<string[]> {
     const names: string[] = []
     for (let page: string[] | undefined = []; page !== undefined;) {
       const text = await this.run('clients', '--json', '--limit', '1000', ...page)
@@ -66,8 +68,7 @@ export class Operator {
         clients: { username: string; server: string }[]
         next?: string
       }
-      for (const { username, server } of clients)
-        if (hosts.some(({ name }) => server.split(':')[0] === name)) names.push(username)
+      for (const { username, server } of clients) if (server.split(':')[0] === host.name) names.push(username)
       page = next === undefined ? undefined : ['--cursor', next]
     }
     return names
@@ -94,6 +95,21 @@ export class Operator {
     const options = ['--silent', '--show-error', '--fail', '--fail-early', '--retry', '5', '--cacert', caFile]
     const token = ['--oauth2-bearer', this.deployment.site.credentials.operatorToken]
     await host.run(['curl', ...options, ...token, '--json', `@${body}`, ...urls])
+  }
+
+  /** Bans the tenant and purges its messages, at this server. */
+  async evictTenant(host: Host, record: Recorder): Promise<void> {
+    const { jwp } = this.deployment
+    await jwp.operateWith(jwpFile, host, 'users', 'ban', users.tenant[0])
+    record('operator', { saw: 'banned' })
+    const beganMs = Date.now()
+    await jwp.operateWith(jwpFile, host, 'purge', 'tenant/#', '--yes')
+    record('operator', { saw: 'purged', beganMs })
+  }
+
+  async readmitTenant(record: Recorder): Promise<void> {
+    record('operator', { saw: 'unbanning' })
+    await this.run('users', 'unban', users.tenant[0])
   }
 
   /** Does the next of the routine tasks, in turn. */

@@ -4,6 +4,10 @@
 export const statesPerCommand = 4
 /** For each member of the chat, and each Socket.IO server. */
 export const chatEveryMs = 2_000
+/** The first devices publish so often that every fault holds up several of their messages. They add to `--rate`. */
+export const busyDevices = 6
+export const busyEveryMs = 1_000
+export const oneShotEveryMs = 1_500
 
 export const webPort = 3000
 
@@ -12,8 +16,13 @@ export const users = {
   shared: ['shared-1', 'shared-2'],
   workers: ['worker-1', 'worker-2'],
   archive: ['archive'],
+  dashboard: ['dashboard'],
+  oneShots: ['script-1', 'script-2'],
+  tenant: ['tenant'],
+  inspector: ['inspector'],
   nodeRed: ['node-red'],
   chatters: ['chatter-1', 'chatter-2', 'chatter-3'],
+  listener: ['listener'],
   pages: ['page-1', 'page-2'],
   webServers: ['web-1', 'web-2'],
 } as const
@@ -24,14 +33,39 @@ export const usesQosTwo = (number: number): boolean => number % 2 === 0
 
 /** @param guests an operator's change, which affects no client of the rehearsal */
 export function aclRules(guests: readonly string[] = []): object[] {
-  const { commander, shared, workers, archive, nodeRed, chatters, pages, webServers } = users
+  const {
+    commander,
+    shared,
+    workers,
+    archive,
+    dashboard,
+    tenant,
+    inspector,
+    nodeRed,
+    chatters,
+    pages,
+    webServers,
+  } = users
   const allow = (filter: string, subjects: readonly string[]): object[] =>
     subjects.flatMap((who) => ['publish', 'subscribe'].map((may) => ({ verdict: 'allow', may, filter, who })))
   const named = (...names: string[]): string[] => names.map((name) => `user:${name}`)
   return [
     ...allow('dev/{user}/#', ['users']),
-    ...allow('dev/#', named(...commander, ...shared, ...workers, ...archive, ...nodeRed, ...guests)),
-    ...allow('chat/#', named(...chatters, ...pages)),
+    ...allow(
+      'dev/#',
+      named(
+        ...commander,
+        ...shared,
+        ...workers,
+        ...archive,
+        ...dashboard,
+        ...inspector,
+        ...nodeRed,
+        ...guests,
+      ),
+    ),
+    ...allow('tenant/#', named(...tenant, ...archive, ...inspector)),
+    ...allow('chat/#', named(...chatters, ...users.listener, ...pages)),
     ...allow('socket.io/#', named(...webServers)),
   ]
 }

@@ -1,18 +1,15 @@
 /** The rehearsal's result as text. */
 import { lengthOf } from '@jwp/cli/dist/chaos/span.js'
 import type { Verdict } from '#support/rehearsal/audit.js'
-import type { FindingKind } from '#support/rehearsal/observations.js'
+import { findingKinds } from '#support/rehearsal/findings.js'
 import type { RunRecord } from './record.js'
 import { trendFromMinutes, trendOf, type Trend } from './samples.js'
 
-const kinds: readonly FindingKind[] = [
-  ...(['lost', 'repeated', 'reordered', 'not in total order', 'gap', 'ended session'] as const),
-  ...(['false will', 'wrong retained value', 'stranded', 'failure'] as const),
-]
 /** The columns of the interruptions, with the names of their clients. */
 const populations = {
   devices: /^d\d/,
-  'MQTT app': /^(commander|shared)/,
+  'MQTT app': /^(commander|shared|dashboard|listener)/,
+  scripts: /^script/,
   library: /^(worker|archive|chatter)/,
   pages: /^page/,
   'Socket.IO': /^web/,
@@ -63,24 +60,29 @@ const trendsOf = ({ samples, survivor, minutes }: RunRecord): Trend[] => [
 
 const timeOf = (unixMs: number): string => new Date(unixMs).toISOString().slice(11, 23)
 
-function interruptionLines({ faults }: RunRecord, { interruptionsMs }: Verdict): string[] {
+function interruptionLines({ faults }: RunRecord, { interruptionsMs, droppedMs }: Verdict): string[] {
   const row = (title: string, cells: readonly string[]): string =>
     title.padEnd(72) + cells.map((cell) => cell.padStart(10)).join('')
   const secondsOf = (waits: ReadonlyMap<string, number>, names: RegExp): string =>
     (Math.max(0, ...[...waits].flatMap(([name, ms]) => (names.test(name) ? [ms] : []))) / 1_000).toFixed(1)
   return [
-    row('Longest wait for an acknowledgement or a delivery, in seconds', Object.keys(populations)),
+    row('Longest waits in seconds, and connections dropped elsewhere', [
+      ...Object.keys(populations),
+      'dropped',
+    ]),
     ...faults.map(({ title, fromMs }, k) =>
-      row(
-        `${timeOf(fromMs).slice(0, 8)} ${title}`,
-        Object.values(populations).map((names) => secondsOf(interruptionsMs[k]!, names)),
-      ),
+      row(`${timeOf(fromMs).slice(0, 8)} ${title}`, [
+        ...Object.values(populations).map((names) => secondsOf(interruptionsMs[k]!, names)),
+        number(
+          droppedMs.filter((atMs) => atMs >= fromMs && atMs < (faults[k + 1]?.fromMs ?? Infinity)).length,
+        ),
+      ]),
     ),
   ]
 }
 
 function violationLines({ faults }: RunRecord, { violations }: Verdict): string[] {
-  return kinds.flatMap((kind) => {
+  return findingKinds.flatMap((kind) => {
     const found = violations.filter((each) => each.kind === kind)
     // The first examples after each fault, since one fault can cause thousands.
     const byFault = new Map<number, string[]>()

@@ -10,8 +10,9 @@ import { buildOf, releases } from '#support/releases.js'
 import type { InjectedFault } from '#support/rehearsal/observations.js'
 import { pause } from '../processes.js'
 import { Clients } from './clients.js'
-import { faults, restartHaproxyTowards, type Fault } from './faults.js'
+import { faults, restartHaproxyTowards, type Fault, type Strike } from './faults.js'
 import { Operator } from './operator.js'
+import { busyDevices } from './population.js'
 import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './record.js'
 import { trendFromMinutes, Sampler, type Sample } from './samples.js'
 import { takeScreenshots } from './screenshots.js'
@@ -21,10 +22,12 @@ import { startSteeredHaproxy, steer } from './steering.js'
 const retentionMs = 30_000
 /** The log has room for the fleet's reconnections and its traffic during a `long-partition`. */
 const logBytesOf = ({ devices, rate }: RehearsalOptions): number =>
-  1_048_576 + 5_000 * devices + 200_000 * rate
+  1_048_576 + 5_000 * devices + 200_000 * (rate + 2 * busyDevices)
 const faultEveryMs = 60_000
 /** The least time between one fault's end and the next one's start. */
 const restMs = 20_000
+/** The operator bans and purges half way through a fault of one host that lasts this long, and otherwise after it. */
+const evictsDuringMs = 10_000
 /** The time to allow per device when a fleet reconnects whose passwords need scrypt. */
 const scryptMs = 30
 const sampleEveryMs = 15_000
@@ -51,7 +54,7 @@ export class Rehearsal {
     this.#deployment = new JwpDeployment({
       'retention-age': `${retentionMs}ms`,
       'retention-bytes': logBytesOf(options),
-      ...(isStrict && { strict: true }),
+      ...(!isStrict && { strict: false }),
     })
     this.#operator = new Operator(this.#deployment)
     this.#clients = new Clients(
@@ -122,10 +125,12 @@ export class Rehearsal {
       if (planned.kind === 'overflowing-partition' && this.#progress > 0.5 && this.options.kinds.length > 1)
         continue
       const nextMs = Date.now() + faultEveryMs
-      if (Date.now() + planned.forMs + restMs < this.#endMs) await this.#inject(planned)
+      if (Date.now() + planned.forMs + restMs < this.#endMs) await this.#injectAndEvict(planned)
       else if (this.options.kinds.length > 1) continue
       else return
       await pause(restMs / 2)
+      await this.#operate(() => this.#clients.readStores())
+      await this.#operate(() => this.#operator.readmitTenant(this.#clients.record))
       await this.#operate(() => this.#operator.doChore())
       await this.#pause(Math.max(restMs / 2, nextMs - Date.now()))
     }
@@ -162,7 +167,7 @@ export class Rehearsal {
 
   /** The steps of the upgrade guide. */
   async #upgrade(): Promise<void> {
-    const { site } = this.#deployment
+    const { site, jwp } = this.#deployment
     for (const [k, host] of this.#upgradeOrder.entries()) {
       await this.#inject(
         { kind: 'drain', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
@@ -171,14 +176,33 @@ export class Rehearsal {
       await steer(this.#deployment, this.#upgradeOrder.slice(0, k + 1))
       await pause(restMs + (k === 0 ? 0 : scryptMs * this.options.devices))
     }
-    await this.#inject(
-      { kind: 'restart-clock', forMs: 0, target: 0, cutsClients: false },
-      'upgrade the clock',
-    )
+    for (const host of jwp.clockHosts)
+      await this.#inject(
+        { kind: 'restart-clock', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
+        `upgrade the clock on ${host.name}`,
+      )
     this.#operator.hasOldServers = false
     await this.#operate(() => this.#operator.run('level', String(newestLevel)))
     await this.#operate(() => this.#operator.declarePasswordsRandom(this.options.devices))
     await pause(restMs)
+  }
+
+  async #injectAndEvict(planned: PlannedFault): Promise<void> {
+    const fault = faults[planned.kind]
+    const { site, jwp } = this.#deployment
+    const evict = (host: Host): Promise<void> =>
+      this.#operate(() => this.#operator.evictTenant(host, this.#clients.record))
+    if (fault.strikes === undefined && planned.forMs >= evictsDuringMs) {
+      const meanwhile = async ({ host }: Strike): Promise<void> => {
+        await pause(planned.forMs / 2)
+        await evict(site.servers.find((other) => other !== host)!)
+      }
+      const inject = (strike: Strike): Promise<unknown> =>
+        Promise.all([fault.inject(strike), meanwhile(strike)])
+      return this.#inject(planned, planned.kind, { ...fault, inject })
+    }
+    await this.#inject(planned)
+    await evict(await jwp.untilOneTree())
   }
 
   async #inject(
@@ -193,12 +217,17 @@ export class Rehearsal {
     let host = target === 'root' ? root : servers[target]!
     const isSpared = fault.restarts === true && this.#sparesSurvivor
     if (isSpared && host === this.#survivor) host = servers[(servers.indexOf(host) + 1) % servers.length]!
-    const struck = fault.strikes === undefined ? [host] : fault.strikes === 'all servers' ? servers : []
-    const clients = (await this.#operate(() => operator.clientsAt(struck))) ?? []
+    const listed = fault.strikes === undefined ? await this.#operate(() => operator.clientsAt(host)) : []
+    const isCutOff = kind.endsWith('partition') && cutsClients
+    const reach = {
+      strikes: fault.strikes ?? host.name,
+      isSilent: fault.isSilent ?? isCutOff,
+      clients: listed ?? [],
+    }
     const title = [
       name,
       ...(fault.strikes === undefined ? [host === root ? `${host.name} (the root)` : host.name] : []),
-      ...(kind.endsWith('partition') && cutsClients ? ['and its clients'] : []),
+      ...(isCutOff ? ['and its clients'] : []),
       ...(forMs > 0 ? [`for ${(forMs / 1_000).toFixed(1)} s`] : []),
     ].join(' ')
     this.#say(title)
@@ -215,7 +244,7 @@ export class Rehearsal {
         logBytes: logBytesOf(this.options),
       })
     } finally {
-      this.#faults.push({ kind, title, fromMs, toMs: Date.now(), clients })
+      this.#faults.push({ kind, title, fromMs, toMs: Date.now(), ...reach })
       this.#save()
     }
   }
@@ -254,9 +283,9 @@ export class Rehearsal {
       await pause(10_000)
       await this.#clients.collect()
       const { violations } = await auditFolder(this.out)
-      if (!violations.some(({ kind }) => kind === 'lost' || kind === 'stranded')) break
+      if (!violations.some(({ kind }) => ['lost', 'stranded', 'wrong last view'].includes(kind))) break
     }
-    await this.#clients.readRetained()
+    await this.#clients.readStores('devices')
   }
 
   #save(): void {

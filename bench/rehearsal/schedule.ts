@@ -4,9 +4,12 @@ import { Random } from '@jwp/protocol'
 /** The shortest and the longest duration of each kind, in seconds. */
 const durations = {
   kill: [2, 20],
-  'kill-host': [5, 20],
+  /** The faults of whole hosts can outlast the 30 s within which their clients must have moved. */
+  'kill-host': [5, 45],
+  'isolate-host': [5, 45],
+  'replace-host': [5, 45],
   pause: [2, 20],
-  'pause-host': [2, 20],
+  'pause-host': [2, 45],
   drain: [0, 0],
   restart: [0, 0],
   'restart-empty': [2, 10],

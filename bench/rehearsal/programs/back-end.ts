@@ -1,13 +1,25 @@
 /**
  * The back end. It sends commands to the devices, and reads their states in three ways: with a shared subscription, with
- * a consumer group and with a plain subscription, which also watches the wills. Three more clients take part in the chat.
+ * a consumer group and with a plain subscription, which also watches the wills and the tenant. This program also runs
+ * the dashboard, the one-shot publishers, the tenant and four members of the chat.
  */
 import { Random } from '@jwp/protocol'
-import { chatEveryMs, deviceName, statesPerCommand, users } from '../population.js'
+import {
+  busyDevices,
+  busyEveryMs,
+  chatEveryMs,
+  deviceName,
+  statesPerCommand,
+  users,
+  usesQosTwo,
+} from '../population.js'
 import { joinChat } from './chat.js'
-import { every, follow, record, recordReceipt, settings } from './harness.js'
+import { openDashboard } from './dashboard.js'
+import { every, follow, record, recordReceipt, recordUnwanted, settings } from './harness.js'
 import { openConnection } from './library-connection.js'
 import { MqttSession } from './mqtt-session.js'
+import { OneShot } from './one-shot.js'
+import { startTenant } from './tenant.js'
 
 const states = { filter: 'dev/+/state', streams: ['state/'] }
 
@@ -30,28 +42,37 @@ for (const name of users.workers) {
 }
 
 const [archive] = users.archive
-const subscription = (await openConnection(archive)).subscribe([states.filter, 'dev/+/status'])
-void subscription.forEach(({ topic, activity, past }) => {
-  const [, device, leaf] = topic!.split('/') as [string, string, string]
+const subscription = (await openConnection(archive)).subscribe([states.filter, 'dev/+/status', 'tenant/#'])
+void subscription.forEach(({ topic, activity, past, time }) => {
+  const [prefix, device, leaf] = topic!.split('/') as [string, string, string]
   const text = activity['text'] as string
   if (past === 'retained') return
-  if (leaf === 'state') recordReceipt(archive, text)
-  else record(archive, { saw: 'status', device, text })
+  if (prefix === 'tenant') recordUnwanted(archive, text, false)
+  else if (leaf === 'state') recordReceipt(archive, text)
+  else record(archive, { saw: 'status', device, text, publishedMs: time.getTime() })
 })
 await subscription.ready
 record(archive, { saw: 'subscribed', streams: states.streams })
+
+await openDashboard(users.dashboard[0])
+
+await new MqttSession(users.listener[0], { filter: 'chat/#', qos: 2, streams: ['chat/'], audience: 'chat' })
+  .ready
 
 const chatters: (() => void)[] = []
 for (const name of users.chatters) chatters.push(await joinChat(await openConnection(name), name, record))
 
 const random = new Random(settings.seed)
-const command = (): void => {
-  const device = deviceName(random.below(settings.devices))
+const command = (devices: number): void => {
+  const device = deviceName(random.below(Math.min(devices, settings.devices)))
   commander.publish(`command/${device}`, `dev/${device}/command`, { qos: 2 })
 }
 await follow(() => {
   const stops = [
-    every((1_000 * statesPerCommand) / settings.rate, command),
+    every((1_000 * statesPerCommand) / settings.rate, () => command(settings.devices)),
+    every((busyEveryMs * statesPerCommand) / busyDevices, () => command(busyDevices)),
+    ...users.oneShots.map((name, k) => new OneShot(name, usesQosTwo(k) ? 2 : 1).start()),
+    ...settings.servers.map(startTenant),
     ...chatters.map((send) => every(chatEveryMs, send, random.between(0, chatEveryMs))),
   ]
   return () => stops.forEach((stop) => stop())

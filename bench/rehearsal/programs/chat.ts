@@ -1,11 +1,16 @@
 /** A member of the chat, in Node and in a page. A page gets the function's source, so it must refer to nothing outside. */
 import type { Connection } from '@jwp/client'
-import type { Recorder } from '#support/rehearsal/observations.js'
+import type { Balancer, Recorder } from '#support/rehearsal/observations.js'
 
 /** Records what happens to a connection that is open. */
-export function watchConnection(connection: Connection, name: string, record: Recorder): void {
-  record(name, { saw: 'connected' })
-  connection.on('connected', () => record(name, { saw: 'connected' }))
+export function watchConnection(
+  connection: Connection,
+  name: string,
+  record: Recorder,
+  balancer: Balancer,
+): void {
+  record(name, { saw: 'connected', balancer })
+  connection.on('connected', () => record(name, { saw: 'connected', balancer }))
   connection.on('disconnected', () => record(name, { saw: 'disconnected' }))
   connection.on('gap', () => record(name, { saw: 'gap' }))
   connection.on('warning', (text) => console.log(`${new Date().toISOString()} ${name}: ${text}`))

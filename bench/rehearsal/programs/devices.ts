@@ -1,10 +1,10 @@
 /**
  * MQTT devices with a will, a retained status and a retained state, which take commands at QoS 2. They use both protocol
- * versions, and publish at QoS 1 or 2. One in ten sleeps for minutes at a time.
+ * versions, and publish at QoS 1 or 2. A few are busy, and one in ten of the others sleeps for minutes at a time.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '@jwp/protocol'
-import { usesQosTwo } from '../population.js'
+import { busyDevices, busyEveryMs, usesQosTwo } from '../population.js'
 import { every, follow, record, settings } from './harness.js'
 import { MqttSession } from './mqtt-session.js'
 
@@ -22,25 +22,23 @@ class Device {
     private readonly number = Number(name.slice(1)),
   ) {
     this.#random = new Random(settings.seed * 100_000 + number)
-    const status = { topic: `dev/${name}/status`, qos: 1, retain: true } as const
     this.session = new MqttSession(
       name,
       { filter: `dev/${name}/command`, qos: 2, streams: [`command/${name}`] },
-      { protocolVersion: number % 4 < 2 ? 4 : 5, will: { ...status, payload: 'offline' } },
-    )
-    const { client } = this.session
-    client.on('connect', () =>
-      client.publish(status.topic, `online ${this.session.connections}`, { qos: 1, retain: true }),
+      { protocolVersion: number % 4 < 2 ? 4 : 5 },
+      true,
     )
   }
 
   start(signal: AbortSignal): () => void {
-    if (this.#random.chance(0.1)) void this.#sleepRepeatedly(signal)
+    const isBusy = this.number < busyDevices
+    if (!isBusy && this.#random.chance(0.1)) void this.#sleepRepeatedly(signal)
     const options = { qos: usesQosTwo(this.number) ? 2 : 1, retain: true } as const
     const publish = (): void => {
       if (!this.#isAsleep) this.session.publish(`state/${this.name}`, `dev/${this.name}/state`, options)
     }
-    return every(stateEveryMs, publish, this.#random.between(0, stateEveryMs))
+    const everyMs = isBusy ? busyEveryMs : stateEveryMs
+    return every(everyMs, publish, this.#random.between(0, everyMs))
   }
 
   /** `end` and `reconnect` would discard the client's half of the session, which a real device keeps while it sleeps. */

@@ -12,6 +12,8 @@ export interface ProgramSettings {
   readonly passwordsFile: string
   /** The clients that this program runs. */
   readonly names: readonly string[]
+  /** The servers' hosts. */
+  readonly servers: readonly string[]
   /** The number of devices in the whole fleet. */
   readonly devices: number
   /** The states that the whole fleet publishes per second. */
@@ -57,8 +59,18 @@ export function every(intervalMs: number, act: () => void, firstMs = intervalMs)
   return () => clearInterval(timer)
 }
 
-/** A message's text is its stream and its number. */
-export function recordReceipt(client: string, text: string): void {
+/** A message's text is its stream and its number. In the chat, it is a JSON object with these fields. */
+function messageOf(text: string): { stream: string; n: number } {
+  if (text.startsWith('{')) return JSON.parse(text) as { stream: string; n: number }
   const [stream, n] = text.split(' ') as [string, string]
-  record(client, { saw: 'received', stream, n: Number(n) })
+  return { stream, n: Number(n) }
+}
+
+/** Records a message of the tenant. */
+export function recordUnwanted(client: string, text: string, isStored: boolean): void {
+  record(client, { saw: 'unwanted', ...messageOf(text), isStored })
+}
+
+export function recordReceipt(client: string, text: string): void {
+  record(client, { saw: 'received', ...messageOf(text) })
 }

@@ -8,6 +8,6 @@ import { passwordOf, record } from './harness.js'
 export async function openConnection(name: string): Promise<Connection> {
   const servers = [`${publicName}:${proxyPorts.tcp}`]
   const connection = await connect({ servers, tls: {}, username: name, secret: passwordOf(name) })
-  watchConnection(connection, name, record)
+  watchConnection(connection, name, record, 'haproxy')
   return connection
 }

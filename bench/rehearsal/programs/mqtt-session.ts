@@ -1,9 +1,8 @@
 /** An MQTT.js client with a persistent session, through HAProxy, that records what it sees. */
-import { connect, type IClientOptions, type MqttClient } from 'mqtt'
-import { publicName } from '#support/reference/credentials.js'
-import { proxyPorts } from '#support/reference/proxies.js'
+import type { IClientOptions, MqttClient } from 'mqtt'
 import type { Reading } from '#support/rehearsal/observations.js'
-import { passwordOf, record, recordReceipt } from './harness.js'
+import { record, recordReceipt } from './harness.js'
+import { connectMqtt } from './mqtt-connection.js'
 
 export interface Subscription extends Reading {
   readonly filter: string
@@ -20,22 +19,17 @@ export class MqttSession {
   readonly client: MqttClient
   /** Resolves at the first SUBACK, or at the first CONNACK if there is nothing to subscribe to. */
   readonly ready: Promise<void>
-  connections = 0
   readonly #numbers = new Map<string, number>()
 
   constructor(
     readonly name: string,
     subscription: Subscription | undefined,
     options: IClientOptions = {},
+    hasStatus = false,
   ) {
-    this.client = connect(`mqtts://${publicName}:${proxyPorts.mqtt}`, {
-      ...{ clientId: name, username: name, password: passwordOf(name), clean: false },
-      // The library's own resubscription is not repeated if the connection ends before its SUBACK.
-      resubscribe: false,
-      ...(options.protocolVersion === 5 && { properties: { sessionExpiryInterval: 86_400 } }),
-      ...options,
-    })
-    let [isSubscribed, isReady, isOpen] = [false, false, false]
+    const expiry = options.protocolVersion === 5 && { properties: { sessionExpiryInterval: 86_400 } }
+    this.client = connectMqtt(name, { clean: false, ...expiry, ...options }, hasStatus)
+    let [isSubscribed, isReady] = [false, false]
     this.ready = new Promise((resolve) => {
       const subscribed = (): void => {
         if (isSubscribed) return
@@ -44,13 +38,9 @@ export class MqttSession {
         isSubscribed = isReady = true
         resolve()
       }
-      // The event `connect` comes only after the unacknowledged messages have been resent and acknowledged.
       this.client.on('packetreceive', (packet) => {
-        if (packet.cmd !== 'connack' || (packet.returnCode ?? packet.reasonCode) !== 0) return
-        isOpen = true
-        this.connections++
-        isSubscribed &&= packet.sessionPresent
-        record(name, { saw: 'connected', isMqtt: true })
+        if (packet.cmd === 'connack' && (packet.returnCode ?? packet.reasonCode) === 0)
+          isSubscribed &&= packet.sessionPresent
       })
       this.client.on('connect', () => {
         if (subscription === undefined) subscribed()
@@ -62,12 +52,7 @@ export class MqttSession {
           )
       })
     })
-    this.client.on('close', () => {
-      if (isOpen) record(name, { saw: 'disconnected' })
-      isOpen = false
-    })
     this.client.on('message', (_, payload) => recordReceipt(name, payload.toString()))
-    this.client.on('error', ({ message }) => console.log(`${new Date().toISOString()} ${name}: ${message}`))
   }
 
   publish(stream: string, topic: string, { qos, retain = false }: { qos: 1 | 2; retain?: boolean }): void {

@@ -11,29 +11,57 @@ export interface Reading {
   readonly group?: string
   /** Readers with the same audience must see one total order. */
   readonly audience?: string
-  /** The clients of JWP through which this one reads, if it is none itself. */
+  /** The client of JWP through which this one reads, if it is none itself. */
   readonly via?: string
   /** The client cannot learn that it has missed messages. */
   readonly isUninformed?: boolean
 }
 
+export type Balancer = 'haproxy' | 'nginx'
+
+/** What a client knows about a new connection. */
+export interface Route {
+  readonly isMqtt?: boolean
+  /** HAProxy by default. */
+  readonly balancer?: Balancer
+  /** The host that the server's certificate names, if the client's library reveals that. */
+  readonly server?: string
+  /** The number in its will and its status. It also counts the attempts that got no CONNACK. */
+  readonly attempt?: number
+}
+
 export type Sight =
   | ({ readonly saw: 'subscribed' } & Reading)
-  /** `mayRepeat`: it is published at QoS 1. */
-  | { readonly saw: 'sent'; readonly stream: string; readonly n: number; readonly mayRepeat?: boolean }
+  | {
+      readonly saw: 'sent'
+      readonly stream: string
+      readonly n: number
+      /** It is published at QoS 1. */
+      readonly mayRepeat?: boolean
+      /** The operator keeps banning its publisher and purging its topic, so it need not arrive. */
+      readonly isUnwanted?: boolean
+    }
   | { readonly saw: 'acknowledged' | 'received'; readonly stream: string; readonly n: number }
   /** The publisher's library has reported that this message may be lost, and does not resend it. */
   | { readonly saw: 'abandoned'; readonly stream: string; readonly n: number }
-  | { readonly saw: 'connected'; readonly isMqtt?: boolean }
+  | ({ readonly saw: 'connected' } & Route)
   | { readonly saw: 'disconnected' | 'woke' }
   /** The device has ended its connection, with DISCONNECT or without. */
   | { readonly saw: 'slept'; readonly isClean: boolean }
   /** The client was told that it has missed messages. A device records a new session once it has subscribed again. */
   | { readonly saw: 'gap' | 'new-session' }
-  /** A device's status: `online N` from its Nth connection, or its will, `offline`. */
-  | { readonly saw: 'status'; readonly device: string; readonly text: string }
+  /** A device's status, `online ATTEMPT`, or its will, `offline ATTEMPT`, with the message's timestamp. */
+  | { readonly saw: 'status'; readonly device: string; readonly text: string; readonly publishedMs: number }
+  /** The dashboard now shows this value for a topic. */
+  | { readonly saw: 'shown'; readonly topic: string; readonly text: string }
   /** All retained messages at one server, after the run, by topic. */
   | { readonly saw: 'retained'; readonly values: Readonly<Record<string, string>> }
+  /** The operator's ban has succeeded, or is about to be lifted. */
+  | { readonly saw: 'banned' | 'unbanning' }
+  /** The operator's purge, which began at `beganMs`, has succeeded. */
+  | { readonly saw: 'purged'; readonly beganMs: number }
+  /** An unwanted message has arrived live, or was read from a server's retained messages or history. */
+  | { readonly saw: 'unwanted'; readonly stream: string; readonly n: number; readonly isStored: boolean }
   /** A call has failed that should work through any fault. */
   | { readonly saw: 'failure'; readonly info: string }
 
@@ -48,47 +76,10 @@ export interface InjectedFault {
   readonly title: string
   readonly fromMs: number
   readonly toMs: number
-  /** The clients that the operator has listed at the struck servers, just before. */
+  /** A server's host, a balancer, `all servers` or `no server`. */
+  readonly strikes: string
+  /** The struck host does not answer the balancers, so its clients notice the end of their connections late. */
+  readonly isSilent: boolean
+  /** The clients that the operator has listed at the struck host, just before. */
   readonly clients: readonly string[]
 }
-
-export type FindingKind =
-  | 'lost'
-  | 'repeated'
-  | 'reordered'
-  | 'not in total order'
-  | 'gap'
-  | 'ended session'
-  | 'false will'
-  | 'wrong retained value'
-  | 'stranded'
-  | 'failure'
-
-export interface Finding {
-  readonly kind: FindingKind
-  readonly text: string
-  /** The publisher and the readers that it concerns. */
-  readonly clients: readonly string[]
-  /** The time in which its cause must lie. */
-  readonly fromMs: number
-  readonly toMs: number
-  readonly circumstances?: readonly Circumstance[]
-  /** For a repeat: who got the message first and who got it again, and when. */
-  readonly first?: Pick<Observation, 'client' | 'atMs'>
-  readonly again?: Pick<Observation, 'client' | 'atMs'>
-  /** For a repeat: when an MQTT client that carried the message has connected again meanwhile. */
-  readonly reconnectionsMs?: readonly number[]
-  /** For a notice of loss: whether any message for its reader was sent in this time. */
-  readonly wasDueIn?: (fromMs: number, toMs: number) => boolean
-}
-
-export type Circumstance =
-  /** A reader of a lost message was told of a loss, or has no way to learn of one. */
-  | 'told'
-  /** The reader that was told had received nothing for longer than the retention. */
-  | 'long absence'
-  | 'group'
-  /** QoS 1 or a group's job, and a connection that carried the message has ended. */
-  | 'resent'
-  /** The will follows a DISCONNECT, which no server acknowledges. */
-  | 'unconfirmed disconnect'

@@ -1,5 +1,5 @@
 /** Sorts the rehearsal's observations by client and by message. */
-import type { Observation, Reading } from './observations.js'
+import type { Observation, Reading, Route } from './observations.js'
 
 export interface Message {
   readonly stream: string
@@ -7,17 +7,28 @@ export interface Message {
   readonly publisher: Timeline
   readonly sentMs: number
   readonly mayRepeat: boolean
+  readonly isUnwanted: boolean
   acknowledgedMs?: number
-  isAbandoned?: boolean
+  abandonedMs?: number
 }
+
+export const nameOf = ({ stream, n }: Message): string => `${stream} #${n}`
 
 export interface Receipt {
   readonly message: Message
   readonly reader: Timeline
+  readonly connection: Connection | undefined
   readonly atMs: number
 }
 
-export interface Connection {
+export interface Notice {
+  readonly saw: 'gap' | 'new-session'
+  readonly reader: Timeline
+  readonly atMs: number
+}
+
+export interface Connection extends Route {
+  readonly client: string
   readonly fromMs: number
   /** Infinity while it is open. */
   toMs: number
@@ -26,39 +37,29 @@ export interface Connection {
    * nothing: a busy client or proxy can take seconds to read what a server wrote before it closed the connection.
    */
   workedMs: number
-  readonly isMqtt: boolean
+  /** Whether the client sent DISCONNECT. Undefined unless the client has ended the connection itself. */
   isClean?: boolean
 }
 
 export class Timeline {
   reading: Reading | undefined
+  /** The client whose connections to JWP carry this one's messages. Usually that is itself. */
+  carrier: Timeline = this
   readonly connections: Connection[] = []
   readonly sleeps: { readonly fromMs: number; toMs: number }[] = []
-  readonly notices: { readonly saw: 'gap' | 'new-session'; readonly atMs: number }[] = []
+  readonly notices: Notice[] = []
   readonly receipts: Receipt[] = []
+  readonly published: Message[] = []
 
   constructor(readonly name: string) {}
 
-  /** The names by which JWP knows this client's connections. */
-  get names(): string[] {
-    return this.reading?.via === undefined ? [this.name] : [this.name, this.reading.via]
+  get isAsleep(): boolean {
+    return this.sleeps.at(-1)?.toMs === Infinity
   }
 
-  disconnectsIn(fromMs: number, toMs: number): boolean {
-    return this.connections.some((each) => each.toMs >= fromMs && each.toMs <= toMs)
-  }
-
-  /** When this client has replaced an MQTT connection that ended in this time. */
-  mqttReconnectionsIn(fromMs: number, toMs: number): number[] {
-    return this.connections
-      .filter(
-        (each, k) => each.isMqtt && each.fromMs <= toMs && (this.connections[k - 1]?.toMs ?? -1) >= fromMs,
-      )
-      .map((each) => each.fromMs)
-  }
-
-  sleepsIn(fromMs: number, toMs: number): boolean {
-    return this.sleeps.some((each) => each.toMs >= fromMs && each.fromMs <= toMs)
+  /** When this client next connected, at this time or later. */
+  connectedAfter(atMs: number): number {
+    return this.connections.find(({ fromMs }) => fromMs >= atMs)?.fromMs ?? Infinity
   }
 }
 
@@ -88,9 +89,35 @@ export class Timelines {
     )
   }
 
-  #sent({ client, stream, n, atMs, mayRepeat = false }: Observation & { saw: 'sent' }): void {
+  /** The readers, in lists that have the same key. Those without a key are left out. */
+  readersBy(keyOf: (reading: Reading, name: string) => string | undefined): Timeline[][] {
+    const lists = new Map<string, Timeline[]>()
+    for (const reader of this.clients.values()) {
+      const key = reader.reading && keyOf(reader.reading, reader.name)
+      if (key !== undefined) lists.set(key, [...(lists.get(key) ?? []), reader])
+    }
+    return [...lists.values()]
+  }
+
+  /** Each group's members and each other reader, with their receipts in the order of arrival. */
+  consumers(): { readonly readers: Timeline[]; readonly receipts: Receipt[] }[] {
+    return this.readersBy(({ group }, name) => group ?? name).map((readers) => ({
+      readers,
+      receipts: readers.flatMap((each) => each.receipts).sort((a, b) => a.atMs - b.atMs),
+    }))
+  }
+
+  #sent({
+    client,
+    stream,
+    n,
+    atMs,
+    mayRepeat = false,
+    isUnwanted = false,
+  }: Observation & { saw: 'sent' }): void {
     const messages = this.streams.get(stream) ?? this.streams.set(stream, []).get(stream)!
-    messages[n - 1] = { stream, n, publisher: this.of(client), sentMs: atMs, mayRepeat }
+    messages[n - 1] = { stream, n, publisher: this.of(client), sentMs: atMs, mayRepeat, isUnwanted }
+    this.of(client).published.push(messages[n - 1]!)
   }
 
   #add(observation: Observation): void {
@@ -101,27 +128,23 @@ export class Timelines {
     switch (observation.saw) {
       case 'subscribed':
         client.reading = observation
+        client.carrier = this.of(observation.via ?? client.name)
         return
       case 'acknowledged':
       case 'received': {
         const message = this.streams.get(observation.stream)?.[observation.n - 1]
         if (open !== undefined) open.workedMs = Math.max(open.workedMs, message?.sentMs ?? 0)
         if (message === undefined) this.inventions.push(observation)
-        else if (observation.saw === 'received') client.receipts.push({ message, reader: client, atMs })
-        else message.acknowledgedMs ??= atMs
+        else if (observation.saw === 'acknowledged') message.acknowledgedMs ??= atMs
+        else client.receipts.push({ message, reader: client, connection: latest, atMs })
         return
       }
       case 'abandoned':
-        this.streams.get(observation.stream)![observation.n - 1]!.isAbandoned = true
+        this.streams.get(observation.stream)![observation.n - 1]!.abandonedMs = atMs
         return
       case 'connected':
         if (open !== undefined) open.toMs = atMs
-        client.connections.push({
-          fromMs: atMs,
-          toMs: Infinity,
-          workedMs: atMs,
-          isMqtt: observation.isMqtt === true,
-        })
+        client.connections.push({ ...observation, fromMs: atMs, toMs: Infinity, workedMs: atMs })
         return
       case 'slept':
         client.sleeps.push({ fromMs: atMs, toMs: Infinity })
@@ -135,7 +158,7 @@ export class Timelines {
         return
       case 'gap':
       case 'new-session':
-        client.notices.push({ saw: observation.saw, atMs })
+        client.notices.push({ saw: observation.saw, reader: client, atMs })
         return
       default:
     }

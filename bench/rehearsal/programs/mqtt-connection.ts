@@ -1,0 +1,46 @@
+/** An MQTT.js client of the rehearsal, through HAProxy, whose connections are recorded. */
+import type { TLSSocket } from 'node:tls'
+import { connect, type IClientOptions, type MqttClient } from 'mqtt'
+import { publicName } from '#support/reference/credentials.js'
+import { proxyPorts } from '#support/reference/proxies.js'
+import { passwordOf, record, settings } from './harness.js'
+
+const attempts = new Map<string, number>()
+
+/** @param hasStatus it retains `online ATTEMPT` on its status topic, and has the will `offline ATTEMPT` there */
+export function connectMqtt(name: string, options: IClientOptions, hasStatus = false): MqttClient {
+  const client = connect(`mqtts://${publicName}:${proxyPorts.mqtt}`, {
+    ...{ clientId: name, username: name, password: passwordOf(name), manualConnect: true },
+    // The library's own resubscription is not repeated if the connection ends before its SUBACK.
+    resubscribe: false,
+    ...options,
+  })
+  const status = { topic: `dev/${name}/status`, qos: 1, retain: true } as const
+  let [attempt, isOpen] = [0, false]
+  client.on('packetsend', (packet) => {
+    if (packet.cmd !== 'connect') return
+    attempts.set(name, (attempt = (attempts.get(name) ?? 0) + 1))
+    if (hasStatus) packet.will = { ...status, payload: `offline ${attempt}` }
+  })
+  // The event `connect` comes only after the unacknowledged messages have been resent and acknowledged.
+  client.on('packetreceive', (packet) => {
+    if (packet.cmd !== 'connack' || (packet.returnCode ?? packet.reasonCode) !== 0) return
+    isOpen = true
+    record(name, { saw: 'connected', isMqtt: true, attempt, ...serverOf(client.stream as TLSSocket) })
+  })
+  if (hasStatus)
+    client.on('connect', () => client.publish(status.topic, `online ${attempt}`, { qos: 1, retain: true }))
+  client.on('close', () => {
+    if (isOpen) record(name, { saw: 'disconnected' })
+    isOpen = false
+  })
+  client.on('error', ({ message }) => console.log(`${new Date().toISOString()} ${name}: ${message}`))
+  return client.connect()
+}
+
+/** A socket that has already closed shows no certificate. */
+function serverOf(socket: TLSSocket): { server?: string } {
+  const names = socket.getPeerX509Certificate()?.subjectAltName?.split(', ')
+  const server = settings.servers.find((name) => names?.includes(`DNS:${name}`))
+  return server === undefined ? {} : { server }
+}

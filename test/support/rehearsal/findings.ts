@@ -1,0 +1,52 @@
+/** What the rehearsal's audit can find, with the evidence that its allowances need. */
+import type { Connection, Message, Notice, Receipt, Timeline } from './timelines.js'
+
+export const findingKinds = [
+  ...(['lost', 'repeated', 'reordered', 'not in total order', 'delayed', 'gap', 'ended session'] as const),
+  ...(['false will', 'wrong retained value', 'wrong last view', 'banned message', 'purged message'] as const),
+  ...(['stranded', 'failure'] as const),
+] as const
+
+export type FindingKind = (typeof findingKinds)[number]
+
+export interface Span {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+export const overlap = (one: Span, other: Span): boolean =>
+  one.fromMs <= other.toMs && other.fromMs <= one.toMs
+
+/** A time in which a client, or a group of them, waited while it was awake. */
+export interface Wait extends Span {
+  readonly clients: readonly Timeline[]
+  readonly waitsFor: 'a connection' | 'the acknowledgement of' | 'the delivery of'
+  readonly message?: Message
+}
+
+interface Evidence {
+  /** `readers` is one reader, or the members of a group. `due` are all their streams. */
+  lost: {
+    readonly message: Message
+    readonly readers: readonly Timeline[]
+    readonly due: readonly Message[][]
+  }
+  /** All receipts of the message, up to this repeat. */
+  repeated: { readonly copies: readonly Receipt[] }
+  reordered: { readonly message: Message; readonly newer: Message }
+  'not in total order': {
+    readonly readers: readonly [Timeline, Timeline]
+    readonly messages: readonly Message[]
+  }
+  delayed: Wait
+  gap: { readonly notice: Notice; readonly due: readonly Message[][] }
+  'ended session': Evidence['gap']
+  'false will': { readonly connection: Connection; readonly followsDisconnect: boolean }
+  'banned message': { readonly reader: Timeline; readonly isStored: boolean }
+}
+
+export type Finding<Kind extends FindingKind = FindingKind> = Kind extends unknown
+  ? Span & { readonly kind: Kind; readonly text: string } & (Kind extends keyof Evidence
+        ? Evidence[Kind]
+        : unknown)
+  : never
