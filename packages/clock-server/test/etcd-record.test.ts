@@ -81,13 +81,34 @@ for (const [what, listener, words] of cases) {
   })
 }
 
-test('a call to a hanging etcd member times out, and the next call goes to the next member', async (t) => {
-  const hanging = await serve(t, () => undefined)
-  const well = await serve(t, saying(kvs(record)))
-  const etcd = at([hanging, well], 1_000)
-  await t.throwsAsync(etcd.read(), { instanceOf: EtcdError, message: /timed out after 1000 ms/ })
+test('a read from hanging etcd members times out', async (t) => {
+  const etcd = at([await serve(t, () => undefined), await serve(t, () => undefined)], 200)
+  await t.throwsAsync(etcd.read(), { instanceOf: EtcdError, message: /timed out after 200 ms/ })
+})
+
+test('a read does not wait for a hanging etcd member, and the next write goes to the member that answered', async (t) => {
+  let hangingCalls = 0
+  const hanging = await serve(t, () => hangingCalls++)
+  const well = await serve(t, (request, response) =>
+    response.end(request.url === '/v3/kv/range' ? kvs(record) : JSON.stringify({ header, succeeded: true })),
+  )
+  const etcd = at([hanging, hanging, well], 600_000)
   t.deepEqual(await etcd.read(), { revision: 7, record })
-  t.deepEqual(await etcd.read(), { revision: 7, record }, 'and stays the one')
+  t.deepEqual(await etcd.write(7, record), { revision: 9 })
+  t.true(hangingCalls <= 2)
+})
+
+test('a write to a hanging etcd member times out, and the next goes to the next member', async (t) => {
+  const well = await serve(t, saying(JSON.stringify({ header, succeeded: true })))
+  const etcd = at([await serve(t, () => undefined), well], 1_000)
+  await t.throwsAsync(etcd.write(7, record), { instanceOf: EtcdError, message: /timed out after 1000 ms/ })
+  t.deepEqual(await etcd.write(7, record), { revision: 9 })
+})
+
+test('a read that etcd drops at the end of an election is repeated', async (t) => {
+  const answers = [saying('{"message":"etcdserver: leader changed","code":14}', 503), saying(kvs(record))]
+  const etcd = at([await serve(t, (request, response) => answers.shift()!(request, response))])
+  t.deepEqual(await etcd.read(), { revision: 7, record })
 })
 
 test('an endpoint from a different etcd cluster is rejected', async (t) => {
@@ -100,7 +121,8 @@ test('an endpoint from a different etcd cluster is rejected', async (t) => {
   const etcd = at([first, second])
   await etcd.read()
   await t.throwsAsync(etcd.read())
-  await t.throwsAsync(etcd.read(), {
+  await t.throwsAsync(etcd.write(7, record))
+  await t.throwsAsync(etcd.write(7, record), {
     instanceOf: EtcdError,
     message: /etcd cluster ID changed/,
   })

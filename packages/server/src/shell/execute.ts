@@ -9,7 +9,7 @@ import type { LinkShell } from './link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
 import type { TraceRoute } from './operator/trace-route.js'
 import type { MqttClients } from './protocols/mqtt/mqtt-clients.js'
-import type { RecordConnection } from './record-connection.js'
+import type { RecordConnections } from './record-connection.js'
 import type { RefusalLog } from './refusal-log.js'
 import type { SecretHashing } from './secret-hashing.js'
 
@@ -20,7 +20,7 @@ export interface EffectHandlers {
   readonly mqtt: MqttClients
   readonly refusals: Pick<RefusalLog, 'add'>
   readonly clock: TimestampConnection
-  readonly record: RecordConnection
+  readonly record: RecordConnections
   readonly hashing: SecretHashing
   readonly accounts: ExternalAccounts
   readonly operators: OperatorRequests

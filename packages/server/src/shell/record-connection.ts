@@ -1,6 +1,6 @@
 /**
- * In strict mode, reads and writes the cluster record (term, root and members) that the clock servers store. It uses a
- * separate link, since any clock can answer.
+ * In strict mode, reads and writes the cluster record (term, root and members) that the clock servers store. Any
+ * clock can answer, and several may be asked at once, so each has a link of its own.
  */
 import type { DialIdentity } from '@jwp/lines'
 import { clockMessageFromWire } from '@jwp/protocol'
@@ -11,7 +11,27 @@ import { ClockConnection } from './clock-connection.js'
 /** The error text of a clock that is too old to keep a record. */
 const unknownRequest = 'not a message of the clock protocol'
 
-export class RecordConnection extends ClockConnection<RecordRequest> {
+export class RecordConnections {
+  readonly #byClock = new Map<string, RecordConnection>()
+
+  constructor(
+    private readonly handle: (input: ServerInput) => void,
+    private readonly identity: DialIdentity,
+  ) {}
+
+  ask(effect: ServerEffectOf<'ask-record'>): void {
+    const key = `${effect.clock.host}:${effect.clock.port}`
+    const connection = this.#byClock.get(key) ?? new RecordConnection(this.handle, this.identity)
+    this.#byClock.set(key, connection)
+    connection.ask(effect)
+  }
+
+  close(): void {
+    for (const connection of this.#byClock.values()) connection.close()
+  }
+}
+
+class RecordConnection extends ClockConnection<RecordRequest> {
   constructor(
     private readonly handle: (input: ServerInput) => void,
     identity: DialIdentity,

@@ -31,7 +31,7 @@ import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
 import { openData } from './open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
-import { RecordConnection } from './record-connection.js'
+import { RecordConnections } from './record-connection.js'
 import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
 import { sharedSettings } from './shared-settings.js'
@@ -109,7 +109,7 @@ class ServerShell implements RunningServer {
   readonly #mqtt: MqttClients
   readonly #links: LinkShell
   readonly #clock: TimestampConnection
-  readonly #record: RecordConnection
+  readonly #record: RecordConnections
   readonly #hashing: SecretHashing
   readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
@@ -160,7 +160,7 @@ class ServerShell implements RunningServer {
       (query) => this.#http.cluster.answer(query),
     )
     this.#clock = new TimestampConnection(handle, identity)
-    this.#record = new RecordConnection(handle, identity)
+    this.#record = new RecordConnections(handle, identity)
     this.#hashing = new SecretHashing(handle)
     this.#accounts = openAccounts(options, handle, this.warn)
     this.#dialTls = identity.tls

@@ -27,6 +27,7 @@ import { EventSourceClient } from './processes/event-source-client.js'
 import { Account } from './processes/account.js'
 import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
+import { ClockReplicas } from './processes/clock-replicas.js'
 import { CounterClient } from './processes/counter-client.js'
 import { LeaseClient } from './processes/lease-client.js'
 import { Dialler } from './processes/dialler.js'
@@ -66,6 +67,7 @@ export class World implements FaultScene {
   readonly queue = new EventQueue(worldStartMs)
   readonly network: Network
   readonly clock: ClockProcess
+  readonly clockReplicas: ClockReplicas | undefined
   /** All server processes, including dead ones, in start order. */
   readonly servers: readonly ServerProcess[]
   readonly clients: ClientProcess[] = []
@@ -114,7 +116,9 @@ export class World implements FaultScene {
     this.clock = new ClockProcess(this.#parts)
     this.clock.start()
     this.clock.isErratic = plan.hasErraticClock === true
-    this.#hosts = new Hosts(this.#parts, plan, { host: this.clock.host, port: this.clock.port }, provisioner)
+    this.clockReplicas = plan.clockReplicas && new ClockReplicas(this.#parts, this.clock, plan.clockReplicas)
+    const clocks = this.clockReplicas?.addresses ?? { host: this.clock.host, port: this.clock.port }
+    this.#hosts = new Hosts(this.#parts, plan, clocks, provisioner)
     this.servers = this.#hosts.servers
     for (const server of plan.servers) this.queue.after(server.startAtMs, () => this.startServer(server.name))
     for (const client of plan.clients) this.queue.after(client.startAtMs, () => this.startClient(client))

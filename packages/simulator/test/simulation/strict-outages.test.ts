@@ -102,3 +102,33 @@ test('a second failover, right after a partition has healed, is as fast as the f
   cut(world, world.find({ part: 'root' })!.host, ['s0', 's1', 's2', 'clock'])
   t.true(commitsWithin(world, 1_700))
 })
+
+const threeHosts = ['s0', 's1', 's2']
+const onThreeHosts = (leader: string, electionMs: number): World =>
+  startCluster(3, { clockReplicas: { hosts: threeHosts, leader, electionMs } })
+
+for (const electionMs of [1_000, 2_000, 3_000])
+  for (const victim of ['s0', 's1'])
+    test(`commits resume within 0.8 s of an election of etcd that takes ${electionMs} ms, when ${victim} is cut off`, (t) => {
+      const world = onThreeHosts(victim, electionMs)
+      cut(world, victim, threeHosts)
+      t.true(commitsWithin(world, electionMs + 800))
+      t.is(world.clock.record!.term, victim === 's0' ? 2 : 1, 'a healthy root keeps its term')
+    })
+
+test('a silent clock delays no failover, however often hosts have failed before', (t) => {
+  const world = onThreeHosts('s2', 0)
+  for (let failures = 0; failures < 5; failures++) {
+    const heal = cut(world, world.find({ part: 'root' })!.host, threeHosts)
+    t.true(commitsWithin(world, 1_800))
+    world.advance(6_000)
+    heal()
+    t.true(world.advanceUntil(() => world.clock.record!.members.length === 3, 6_000))
+  }
+})
+
+test('a server that is cut off with its clock and its etcd member sends its clients away within 2 s', (t) => {
+  const world = onThreeHosts('s0', 2_000)
+  cut(world, 's2', threeHosts)
+  t.true(world.advanceUntil(() => world.server('s2')!.core.status().strict!.service === 'off', 2_000))
+})

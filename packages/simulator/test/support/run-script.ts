@@ -30,8 +30,13 @@ const settleMs = 1_500
 
 function planFor(commands: readonly Command[]): WorldPlan {
   const seed = Number(commands.find(({ verb }) => verb === 'seed')?.rest ?? quietPlan.seed)
+  const clockHosts = commands.find(({ verb }) => verb === 'strict')?.rest
   return {
     ...quietPlan,
+    ...(clockHosts !== undefined && {
+      minInSync: 2,
+      clockReplicas: { hosts: listOf(clockHosts), leader: listOf(clockHosts)[0]!, electionMs: 2_000 },
+    }),
     // `backlogMs` also caps the expiry of MQTT sessions, and is 0 by default in the simulator.
     ...(commands.some(({ verb }) => verb === 'mqtt') && { limits: { backlogMs: 3_600_000 } }),
     ...(commands.some(({ verb }) => verb === 'watch') && {
@@ -73,7 +78,7 @@ export function runScript(commands: readonly Command[]): ScriptResult {
   }
 }
 
-const setupVerbs = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'watch', 'show', 'seed'])
+const setupVerbs = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'watch', 'show', 'seed', 'strict'])
 
 class ScriptRunner {
   readonly #world: World
@@ -184,6 +189,7 @@ class ScriptRunner {
         return world.advance(Number.parseInt(rest, 10))
       case 'show':
       case 'seed':
+      case 'strict':
         return
       default:
         throw new Error(`no such command: ${verb}`)
@@ -191,7 +197,8 @@ class ScriptRunner {
   }
 
   #start(name: string, parent: string | undefined): void {
-    this.#world.addServer({ name, remote: parent, startAtMs: 0, skewMs: 0 })
+    const disk = this.#world.plan.minInSync !== undefined
+    this.#world.addServer({ name, remote: parent, startAtMs: 0, skewMs: 0, disk })
   }
 
   #startClient(name: string, at: string, rest: string): void {

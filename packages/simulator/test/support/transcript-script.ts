@@ -2,6 +2,7 @@
  * The script language of transcripts:
  *
  *   tree     a > b > d > e, a > c     starts servers, as comma-separated paths from parent to child
+ *   strict   a, b, c                  strict mode, with clocks and etcd on these hosts; the first leads etcd
  *   start    g under a                one more server ("start g alone" founds a tree of its own)
  *   client   x at e                   a client that logs in at e, and knows the other servers, too
  *   client   r at e for team/#, a     subscribes to these filters, and gets broadcasts

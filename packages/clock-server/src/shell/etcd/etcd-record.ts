@@ -49,6 +49,9 @@ interface TxnAnswer {
   readonly responses?: readonly { readonly response_range?: RangeAnswer }[]
 }
 
+/** How long a read waits for one member before it asks all others. */
+const headStartMs = 100
+
 export class EtcdRecord<Value> {
   readonly #options: EtcdRecordOptions<Value>
   readonly #key: string
@@ -62,9 +65,31 @@ export class EtcdRecord<Value> {
     this.#key = toBase64(options.key)
   }
 
-  /** @throws EtcdError */
+  /**
+   * Asks the member in use, and all others if it fails or is slow. The first to answer serves the next calls, so a write
+   * that follows a read does not wait at a member that is cut off.
+   * @throws EtcdError
+   */
   async read(): Promise<EtcdView<Value>> {
-    return this.#viewOf((await this.#call('range', { key: this.#key })) as RangeAnswer)
+    const { endpoints, timeoutMs } = this.#options
+    const signal = AbortSignal.timeout(timeoutMs)
+    const inUse = this.#endpointIndex
+    const first = this.#readAt(inUse, signal)
+    const othersDue = new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, Math.min(headStartMs, timeoutMs / 2))
+      first.then(
+        () => clearTimeout(timer),
+        () => resolve(),
+      )
+    })
+    const others = [...endpoints.keys()]
+      .filter((index) => index !== inUse)
+      .map((index) => othersDue.then(() => this.#readAt(index, signal)))
+    const { index, range } = await Promise.any([first, ...others]).catch((error: AggregateError) => {
+      throw error.errors[0]
+    })
+    this.#endpointIndex = index
+    return this.#viewOf(range)
   }
 
   /**
@@ -77,7 +102,7 @@ export class EtcdRecord<Value> {
     record: Value,
   ): Promise<{ revision: number } | { instead: EtcdView<Value> }> {
     const key = this.#key
-    const answer = (await this.#call('txn', {
+    const answer = (await this.#transact({
       compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: String(ifRevision) }],
       success: [{ requestPut: { key, value: toBase64(JSON.stringify(record)) } }],
       failure: [{ requestRange: { key } }],
@@ -96,7 +121,7 @@ export class EtcdRecord<Value> {
    */
   async checkWritable(): Promise<void> {
     const key = this.#key
-    await this.#call('txn', {
+    await this.#transact({
       compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: String(Number.MAX_SAFE_INTEGER) }],
       success: [{ requestPut: { key, value: '' } }],
     })
@@ -118,19 +143,37 @@ export class EtcdRecord<Value> {
     }
   }
 
-  async #call(what: 'range' | 'txn', body: object): Promise<unknown> {
-    const { endpoints, gateway, key, timeoutMs } = this.#options
-    const endpoint = endpoints[this.#endpointIndex]!
-    const signal = AbortSignal.timeout(timeoutMs)
+  async #readAt(index: number, signal: AbortSignal): Promise<{ index: number; range: RangeAnswer }> {
+    const read = (): Promise<unknown> => this.#call(index, 'range', { key: this.#key }, signal)
+    // etcd fails the reads that have waited for an election as soon as it ends, which is when they would succeed.
+    const range = await read().catch((error: EtcdError) => {
+      if (!error.message.includes('leader changed')) throw error
+      return read()
+    })
+    return { index, range: range as RangeAnswer }
+  }
+
+  async #transact(body: object): Promise<unknown> {
+    const { endpoints, timeoutMs } = this.#options
     try {
-      const { status, body: text } = await gateway.post(endpoint, `/v3/kv/${what}`, body, signal)
-      if (status !== 200) throw this.#unusableEndpoint(describeRefusal(status, text, key))
-      const answer = JSON.parse(text) as { header?: Header } | null
-      this.#checkCluster(answer?.header?.cluster_id)
-      return answer
+      return await this.#call(this.#endpointIndex, 'txn', body, AbortSignal.timeout(timeoutMs))
     } catch (error) {
       // The next call goes to the next member.
       this.#endpointIndex = (this.#endpointIndex + 1) % endpoints.length
+      throw error
+    }
+  }
+
+  async #call(index: number, what: 'range' | 'txn', body: object, signal: AbortSignal): Promise<unknown> {
+    const { endpoints, gateway, key, timeoutMs } = this.#options
+    const endpoint = endpoints[index]!
+    try {
+      const { status, body: text } = await gateway.post(endpoint, `/v3/kv/${what}`, body, signal)
+      if (status !== 200) throw this.#unusableEndpoint(describeRefusal(status, text, key), endpoint)
+      const answer = JSON.parse(text) as { header?: Header } | null
+      this.#checkCluster(answer?.header?.cluster_id, endpoint)
+      return answer
+    } catch (error) {
       if (error instanceof EtcdError) throw error
       if (error instanceof SyntaxError) throw this.#unusableEndpoint('invalid JSON', endpoint)
       const cause = signal.aborted ? `timed out after ${timeoutMs} ms` : causeOf(error)
@@ -141,11 +184,14 @@ export class EtcdRecord<Value> {
   /**
    * Rejects a changed etcd cluster id. A different or recreated etcd lacks the stored upper bound on issued timestamps.
    */
-  #checkCluster(cluster: string | undefined): void {
-    if (cluster === undefined) throw this.#unusableEndpoint('the response has no cluster ID')
+  #checkCluster(cluster: string | undefined, endpoint: string): void {
+    if (cluster === undefined) throw this.#unusableEndpoint('the response has no cluster ID', endpoint)
     this.#cluster ??= cluster
     if (cluster !== this.#cluster)
-      throw this.#unusableEndpoint('the etcd cluster ID changed; if that is intended, restart all clocks')
+      throw this.#unusableEndpoint(
+        'the etcd cluster ID changed; if that is intended, restart all clocks',
+        endpoint,
+      )
   }
 
   #unusableEndpoint(why: string, endpoint = this.#options.endpoints[this.#endpointIndex]): EtcdError {

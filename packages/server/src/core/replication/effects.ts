@@ -35,8 +35,8 @@ export type ReplicationEffect =
       readonly anew?: true
     }
   /**
-   * Reads or writes the strict-mode record (term, root and members) at the clock, on a connection of its own. Answered
-   * by `record-answered`, if at all.
+   * Reads or writes the strict-mode record (term, root and members) at the clock, on a connection of its own to each
+   * clock. Answered by `record-answered`, if at all.
    */
   | {
       readonly type: 'ask-record'

@@ -11,7 +11,7 @@ export class Connectivity {
   readonly #neighbours = new Map<ServerProcess, readonly ServerProcess[]>()
   readonly #withClock: readonly ServerProcess[]
 
-  constructor({ servers, network, clock }: World) {
+  constructor({ servers, network, clock, clockReplicas }: World) {
     const works = (a: string, b: string): boolean => !network.isCut(a, b) && !network.isCut(b, a)
     this.healthy = servers.filter(
       ({ state, isAskedToLeave, options }) =>
@@ -19,7 +19,9 @@ export class Connectivity {
     )
     const hung = servers.filter(({ state, options }) => state === 'running' && options.disk?.isHung === true)
     this.hasHungDisk = hung.length > 0
-    this.#withClock = this.healthy.filter(({ host }) => clock.isAnswering && works(host, clock.host))
+    const reachesClock = (host: string): boolean =>
+      clockReplicas?.isUsableFrom(host) ?? works(host, clock.host)
+    this.#withClock = this.healthy.filter(({ host }) => clock.isAnswering && reachesClock(host))
     for (const server of this.healthy)
       this.#neighbours.set(
         server,
@@ -27,7 +29,12 @@ export class Connectivity {
       )
     const hosts = [...this.healthy, ...hung, ...(clock.isAnswering ? [clock] : [])].map(({ host }) => host)
     const cuts = hosts.map((from) => hosts.filter((to) => network.isCut(from, to)))
-    this.fingerprint = JSON.stringify([this.healthy.map(({ id }) => id), hosts, cuts])
+    this.fingerprint = JSON.stringify([
+      this.healthy.map(({ id }) => id),
+      hosts,
+      cuts,
+      this.#withClock.map(({ id }) => id),
+    ])
   }
 
   /** Whether this server belongs to a group of `size` servers that can all reach each other and the clock server. */

@@ -15,6 +15,8 @@ import { Connectivity } from './connectivity.js'
 const recoveryMs = 10_000
 /** The time within which service must resume after one server of a healthy cluster has failed. */
 const failoverMs = 3_000
+/** With replicated clocks, that time extends to this long after an election of etcd would have ended. */
+const afterElectionMs = 1_000
 /** A cluster counts as healthy this long after its last fault. */
 const calmMs = 1_000
 /**
@@ -27,6 +29,7 @@ const sampleEveryMs = 50
 
 const resumes = 'commits resume and clients are served within 10 s'
 const failsOver = 'commits resume within 3 s of the failure of one server'
+const keepsClients = 'the other servers of a strict cluster keep their clients when one fails'
 const growsBack = 'the in-sync set grows back within 10 s'
 
 /** A time during which no fault begins or ends. */
@@ -40,6 +43,8 @@ interface Period {
    * hang and its end.
    */
   readonly extraMs: number
+  /** The servers whose probe clients were being served when the period began, and the number of their connection. */
+  readonly connected: ReadonlyMap<ServerProcess, readonly [probe: PlainClient, life: number]>
   /** The cases already added to the coverage statistics in this period, so that repeated samples count once. */
   readonly counted: Set<string>
 }
@@ -52,6 +57,9 @@ export class Liveness extends Checker implements Observer {
   readonly #publishedMs = new Map<string, number>()
   /** By server name: when the latest message that has come back to its probe was published. */
   readonly #servedMs = new Map<string, number>()
+
+  /** By server name: its probe client, once a message has come back to it. */
+  readonly #probes = new Map<string, PlainClient>()
 
   /** Servers whose configured parent has been paused ever since they started, with that parent. */
   readonly #starting = new Map<ServerProcess, ServerProcess>()
@@ -71,11 +79,13 @@ export class Liveness extends Checker implements Observer {
     if (this.#servedMs.size > 0) this.#publishedMs.set(`${host} ${n}`, this.world.elapsedMs)
   }
 
-  plainDelivered({ host, voice }: PlainClient, text: string): void {
+  plainDelivered(client: PlainClient, text: string): void {
+    const { host, voice } = client
     if (this.#servedMs.size === 0 || !text.startsWith(`${voice} `)) return
     const { isProbe, servers } = this.world.plan.clients.find(({ name }) => name === host)!
-    if (isProbe === true)
-      this.#servedMs.set(servers[0]!, this.#publishedMs.get(`${host} ${text.split(' ').at(-1)}`)!)
+    if (isProbe !== true) return
+    this.#probes.set(servers[0]!, client)
+    this.#servedMs.set(servers[0]!, this.#publishedMs.get(`${host} ${text.split(' ').at(-1)}`)!)
   }
 
   #sample(): void {
@@ -87,7 +97,9 @@ export class Liveness extends Checker implements Observer {
       if (parent.state !== 'paused') this.#starting.delete(server)
     const period = (this.#period = this.#currentPeriod())
     const ageMs = elapsedMs - period.fromMs - period.extraMs
-    if (period.isFailover && ageMs >= failoverMs) this.#checkFailover(period)
+    const limitMs = Math.max(failoverMs, (plan.clockReplicas?.electionMs ?? 0) + afterElectionMs)
+    if (period.isFailover && ageMs >= limitMs) this.#checkFailover(period)
+    if (period.isFailover && plan.minInSync !== undefined) this.#checkClientsKept(period)
     if (ageMs < recoveryMs) return
     this.#checkService(period)
     if (plan.minInSync !== undefined) this.#checkMembers(period)
@@ -103,7 +115,28 @@ export class Liveness extends Checker implements Observer {
       elapsedMs >= before.fromMs + calmMs &&
       connectivity.mesh.length === plan.servers.length - 1
     const extraMs = Math.max(0, this.#hungMs + diskTimeoutMs - elapsedMs)
-    return { connectivity, fromMs: elapsedMs, isFailover, extraMs, counted: new Set() }
+    const connected = new Map<ServerProcess, readonly [PlainClient, number]>()
+    for (const server of connectivity.healthy) {
+      const probe = this.#probes.get(server.host)
+      const isServed = this.#servedMs.get(server.host)! >= elapsedMs - longestGapMs
+      if (probe?.endpoint !== undefined && isServed) connected.set(server, [probe, probe.life])
+    }
+    return { connectivity, fromMs: elapsedMs, isFailover, extraMs, connected, counted: new Set() }
+  }
+
+  #checkClientsKept(period: Period): void {
+    const { connectivity, connected, fromMs } = period
+    const able = this.#ableToServe(connectivity)
+    for (const server of connectivity.mesh) {
+      const [probe, life] = connected.get(server) ?? []
+      if (probe === undefined) continue
+      this.#count(period, keepsClients, 'cases, one per server and failure', server.id, able.includes(server))
+      if (able.includes(server) && probe.life !== life)
+        this.accuse(
+          keepsClients,
+          `${server.id} has disconnected its client after the failure at ${fromMs} ms`,
+        )
+    }
   }
 
   #checkFailover(period: Period): void {

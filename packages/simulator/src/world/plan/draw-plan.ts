@@ -36,6 +36,7 @@ import { drawMembers } from './draw-members.js'
 import { withAbsences } from './with-absences.js'
 import { drawOutages } from './draw-outages.js'
 import { drawPhones } from './draw-phones.js'
+import { withClockReplicas, withHostFailures } from './with-clock-replicas.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withLateAcknowledgements, withMqtt, withSmallBacklogs } from './with-mqtt.js'
@@ -65,10 +66,13 @@ const ackLevels: readonly AckLevel[] = ['held', 'logged', 'everywhere']
 const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
-  if (families.includes('outages')) return withStoragePauses(drawOutages(seed, families.includes('strict')))
+  if (families.includes('outages'))
+    return withStoragePauses(
+      withHostFailures(withClockReplicas(drawOutages(seed, families.includes('strict')))),
+    )
   if (families.includes('phones')) return drawPhones(seed, families.includes('strict'))
   const plan = withWatcher(drawInAnyMode(seed, families))
-  return families.includes('strict') ? withStrict(plan) : plan
+  return families.includes('strict') ? withClockReplicas(withStrict(plan)) : plan
 }
 
 /** Connection events need feature level 6. */

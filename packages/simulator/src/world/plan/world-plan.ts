@@ -162,6 +162,15 @@ export interface MembersPlan {
   }[]
 }
 
+export interface ClockReplicasPlan {
+  /** The servers whose hosts also run a clock and a member of etcd. */
+  readonly hosts: readonly string[]
+  /** The host of etcd's first leader. Default: any. */
+  readonly leader?: string
+  /** How long etcd takes to replace a leader that has lost its majority. */
+  readonly electionMs: number
+}
+
 export interface WorldPlan {
   readonly seed: number
   readonly servers: readonly ServerPlan[]
@@ -174,6 +183,8 @@ export interface WorldPlan {
    * and loses some answers. Default false.
    */
   readonly hasErraticClock?: boolean
+  /** Default: a single clock on a host of its own. */
+  readonly clockReplicas?: ClockReplicasPlan
   /** The number of clients that increment one counter by compare-and-set. Default 0. */
   readonly counters?: number
   /** The number of clients that read, write and watch expiring retained values. Default 0. */

@@ -116,7 +116,8 @@ export class ServerProcess implements Listener {
   readonly #links: ServerLinks
   readonly #clients: ServerClients
   readonly #clock: ClockLink
-  readonly #record: ClockLink
+  /** The links for the cluster record, by the clock's host. */
+  readonly #recordLinks = new Map<string, ClockLink>()
   #inbox: ServerInput[] = []
   #isInTurn = false
   #afterTurn: ServerInput[] = []
@@ -179,7 +180,6 @@ export class ServerProcess implements Listener {
       receiveTogether: (read) => this.#receiveTogether(read),
     })
     this.#clock = new ClockLink(parts.network, this.host, (input) => this.receive(input))
-    this.#record = new ClockLink(parts.network, this.host, (input) => this.receive(input))
   }
 
   get host(): string {
@@ -431,7 +431,7 @@ export class ServerProcess implements Listener {
       case 'ask-clock':
         return this.#clock.ask(effect)
       case 'ask-record':
-        return this.#record.askRecord(effect)
+        return this.#recordLinkTo(effect.clock.host).askRecord(effect)
       case 'hash-secret':
       case 'check-secret':
         return this.#hash(effect)
@@ -508,6 +508,14 @@ export class ServerProcess implements Listener {
     )
   }
 
+  #recordLinkTo(clock: string): ClockLink {
+    const link =
+      this.#recordLinks.get(clock) ??
+      new ClockLink(this.#parts.network, this.host, (input) => this.receive(input))
+    this.#recordLinks.set(clock, link)
+    return link
+  }
+
   #end(how: string, endConnection: (connection: Connection, side: Side) => void): void {
     if (this.state === 'ended') return
     if (this.stop !== undefined) this.#flush()
@@ -518,7 +526,7 @@ export class ServerProcess implements Listener {
     this.#links.endAll(endConnection)
     this.#clients.endAll(endConnection)
     this.#clock.close()
-    this.#record.close()
+    for (const link of this.#recordLinks.values()) link.close()
     this.options.disk?.close({ inOrder: this.stop !== undefined })
     this.#inbox = []
     this.#parts.observers.serverEnded(this)

@@ -33,6 +33,22 @@ export const livenessMutants: readonly Mutant[] = [
     in: 'strict-outages',
   },
   {
+    title: 'a request for the record goes only to the clock that answered last',
+    file: `${folder}/strict/record-request.js`,
+    from: 'clocks.map(',
+    to: 'clocks.slice(0, 1).map(',
+    in: 'strict-outages',
+    breaks: 'commits resume within 3 s of the failure of one server',
+  },
+  {
+    title: 'servers disconnect their clients while etcd elects a leader',
+    file: `${folder}/strict/availability.js`,
+    from: ' + arbiter.patienceMs',
+    to: '',
+    in: 'strict-outages',
+    breaks: 'the other servers of a strict cluster keep their clients when one fails',
+  },
+  {
     title: 'a server that left the in-sync set never reattaches directly to the root',
     file: `${folder}/strict/move-up.js`,
     from: ' || standing?.hasFreeSlot === true',

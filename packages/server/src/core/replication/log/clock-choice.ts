@@ -4,31 +4,19 @@
  * answered.
  */
 import { isLoopbackHost, type ClockAddress, type ClockAddresses } from '@jwp/protocol'
-import { LatencySamples } from '../tree/latency-samples.js'
-
-/** Maximum clock timeout: a connection and a response at 1 s of latency. */
-const longestTimeoutMs = 4_000
-
-/** Consecutive timeouts after which the connection is suspect; a single one may be due to a long turn. */
-const silentAfter = 2
+import { ClockTimeout } from './clock-timeout.js'
 
 /** Cap on clocks whose latency is tracked. */
 const maxTrackedClocks = 32
-
-interface ClockLatency {
-  readonly latencies: LatencySamples
-  /** Consecutive timeouts. */
-  timeouts: number
-}
 
 export class ClockChoice {
   #known: ClockAddresses
   #current: ClockAddress
   /** The clock servers tried so far. Cleared when one grants a request, or when all have been tried. */
   readonly #tried = new Set<string>()
-  readonly #latencies = new Map<string, ClockLatency>()
+  readonly #timeouts = new Map<string, ClockTimeout>()
   /** Caches the latest lookup, since each request makes several. */
-  #measured: { readonly clock: ClockAddress; readonly latency: ClockLatency } | undefined
+  #measured: { readonly clock: ClockAddress; readonly timeout: ClockTimeout } | undefined
 
   constructor(clocks: ClockAddresses) {
     this.#known = clocks
@@ -40,6 +28,10 @@ export class ClockChoice {
     return this.#known
   }
 
+  get all(): readonly ClockAddress[] {
+    return allOf(this.#known)
+  }
+
   get current(): ClockAddress {
     return this.#current
   }
@@ -49,7 +41,7 @@ export class ClockChoice {
     const before = allOf(this.#known)
     this.#known = clocks
     const now = allOf(clocks)
-    if (now.length === before.length && now.every((clock, k) => isSame(clock, before[k]!))) return
+    if (now.length === before.length && now.every((clock, k) => isSameClock(clock, before[k]!))) return
     this.#current = now[0]!
     this.#tried.clear()
   }
@@ -57,31 +49,27 @@ export class ClockChoice {
   /** The current clock granted a request after `afterMs`. */
   served(afterMs: number): void {
     this.#tried.clear()
-    this.#latency.latencies.add(afterMs)
-    this.#latency.timeouts = 0
+    this.#timeout.served(afterMs)
   }
 
   /** The current clock timed out: its timeout doubles until it answers. */
   timedOut(): void {
-    this.#latency.timeouts++
+    this.#timeout.timedOut()
   }
 
   /** The connection may be half-open, for example after a cable or machine failure. */
   get isSilent(): boolean {
-    return this.#latency.timeouts >= silentAfter
+    return this.#timeout.isSilent
   }
 
   /** How long the current clock may take. `unknownMs` applies until its latency has been measured. */
   expectedMs(leastMs: number, unknownMs = leastMs): number {
-    const oneWayMs = this.#latency.latencies.medianMs()
-    return oneWayMs === undefined ? unknownMs : Math.max(leastMs, Math.ceil(8 * oneWayMs))
+    return this.#timeout.expectedMs(leastMs, unknownMs)
   }
 
   /** `expectedMs`, backed off after timeouts. */
   timeoutMs(leastMs: number, unknownMs = leastMs): number {
-    const expectedMs = this.expectedMs(leastMs, unknownMs)
-    const { timeouts } = this.#latency
-    return Math.max(expectedMs, Math.min(longestTimeoutMs, expectedMs * 2 ** Math.min(16, timeouts)))
+    return this.#timeout.timeoutMs(leastMs, unknownMs)
   }
 
   /**
@@ -93,7 +81,7 @@ export class ClockChoice {
     const all = allOf(this.#known)
     const hint = leader && resolveLoopback(this.#current, leader)
     this.#tried.add(keyOf(this.#current))
-    const at = all.findIndex((clock) => isSame(clock, this.#current))
+    const at = all.findIndex((clock) => isSameClock(clock, this.#current))
     const others = [...all.slice(at + 1), ...all.slice(0, at + 1)]
     // Limit the attempts, since standby clocks could keep redirecting to each other or to ever new addresses.
     const mayRetry = this.#tried.size < 2 * all.length
@@ -109,24 +97,24 @@ export class ClockChoice {
     return false
   }
 
-  get #latency(): ClockLatency {
-    if (this.#measured?.clock === this.#current) return this.#measured.latency
+  get #timeout(): ClockTimeout {
+    if (this.#measured?.clock === this.#current) return this.#measured.timeout
     const key = keyOf(this.#current)
-    let latency = this.#latencies.get(key)
-    if (latency === undefined) {
+    let timeout = this.#timeouts.get(key)
+    if (timeout === undefined) {
       // Bounds memory if a standby keeps naming new clocks.
-      if (this.#latencies.size >= maxTrackedClocks) this.#latencies.clear()
-      this.#latencies.set(key, (latency = { latencies: new LatencySamples(), timeouts: 0 }))
+      if (this.#timeouts.size >= maxTrackedClocks) this.#timeouts.clear()
+      this.#timeouts.set(key, (timeout = new ClockTimeout()))
     }
-    this.#measured = { clock: this.#current, latency }
-    return latency
+    this.#measured = { clock: this.#current, timeout }
+    return timeout
   }
 }
 
 const addressOf = ({ host, port }: ClockAddresses): ClockAddress => ({ host, port })
 const allOf = (clocks: ClockAddresses): ClockAddress[] => [addressOf(clocks), ...(clocks.standbys ?? [])]
 const keyOf = ({ host, port }: ClockAddress): string => `${host}:${port}`
-const isSame = (one: ClockAddress, other: ClockAddress): boolean => keyOf(one) === keyOf(other)
+export const isSameClock = (one: ClockAddress, other: ClockAddress): boolean => keyOf(one) === keyOf(other)
 
 /** `localhost` from a clock on another machine means that machine. */
 function resolveLoopback(sender: ClockAddress, leader: ClockAddress): ClockAddress {

@@ -11,24 +11,14 @@ import {
   type RecordWrite,
   type Standing,
 } from '@jwp/protocol/internal'
-import { ClockChoice } from '../log/clock-choice.js'
+import { isSameClock } from '../log/clock-choice.js'
+import { ClockTimeout } from '../log/clock-timeout.js'
 import type { LogParts } from '../log/parts.js'
 import type { StrictState } from '../storage/store-change.js'
+import { RecordRequest, type RecordClock, type RecordRequestNeeds } from './record-request.js'
 
 export interface RecordAnswer extends Omit<RecordResult, 'type'> {
   readonly type: 'record-answered'
-}
-
-interface Request {
-  readonly nonce: number
-  readonly askedMs: number
-  readonly deadlineMs: number
-  readonly isWrite: boolean
-  /**
-   * The term and version that this server knew when it sent the request. An older answer shows that the clock service's
-   * data was rolled back.
-   */
-  readonly known: StrictState
 }
 
 /**
@@ -36,6 +26,12 @@ interface Request {
  * raised by this much. No compare-and-set based on an earlier record can then succeed.
  */
 const fenceGap = 10_000
+
+/**
+ * How long replicated clocks may be unable to use the record while etcd elects a leader, counted from the heartbeat
+ * timeout. With etcd's default timers, that covers two rounds of voting.
+ */
+const storeElectionMs = 3_000
 
 export interface ArbiterNeeds extends LogParts {
   readonly freshKey: string
@@ -53,14 +49,16 @@ export class Arbiter {
   trouble: string | undefined
   /** The clock service last answered with an older version of the cluster's state than this server had already seen. */
   isRolledBack = false
-  #request: Request | undefined
+  #request: RecordRequest | undefined
   #nextNonce = 1
   #endedMs = -Infinity
   #notBeforeMs = 0
-  readonly #clocks: ClockChoice
+  /** The clock that answered last comes first. */
+  #clocks: readonly RecordClock[] = []
+  readonly #requestNeeds: RecordRequestNeeds
 
   constructor(private readonly needs: ArbiterNeeds) {
-    this.#clocks = new ClockChoice(needs.options.clock)
+    this.#requestNeeds = { ...needs, nextNonce: () => this.#nextNonce++ }
   }
 
   get state(): StrictState {
@@ -81,9 +79,12 @@ export class Arbiter {
     return this.needs.platform.sha256Hex(this.state.key)
   }
 
-  /** The last request has failed, and the next goes to another clock at once. */
-  get hasUntriedClock(): boolean {
-    return this.trouble !== undefined && this.#endedMs === -Infinity
+  /**
+   * How much longer than usual it is worth waiting for the record. The host that has failed may also have led etcd, and
+   * no server can do better until etcd has a new leader.
+   */
+  get patienceMs(): number {
+    return this.needs.clocks.all.length > 1 ? storeElectionMs : 0
   }
 
   /** Reads the cluster's term, root and members from the clock service, unless that was done within `everyMs`. */
@@ -98,7 +99,7 @@ export class Arbiter {
   /** Does nothing while another write is open, or shortly after a failure. */
   write(ifVersion: number, record: Omit<ClusterRecord, 'cluster'>): void {
     const { time, platform, self } = this.needs
-    if (this.#request?.isWrite === true || time.nowMs < this.#notBeforeMs) return
+    if (this.#request?.write !== undefined || time.nowMs < this.#notBeforeMs) return
     const proof = ifVersion === 0 ? platform.sha256Hex(recordProofText(self.address.secret)) : undefined
     this.#ask({ key: this.state.key, ifVersion, record: { ...record, cluster: this.#hashedKey }, proof })
   }
@@ -109,12 +110,14 @@ export class Arbiter {
   }
 
   answered({ nonce, record, info }: RecordAnswer): void {
-    const { time, role } = this.needs
-    const request = nonce === this.#request?.nonce ? this.#request : undefined
-    if (request !== undefined && info !== undefined) this.#failed(info)
-    else if (request !== undefined) {
-      this.#end(this.#faultOf(record, request))
-      this.#clocks.served(time.nowMs - request.askedMs)
+    const { role } = this.needs
+    const request = this.#request
+    const clock = request?.answered(nonce, info)
+    if (request === undefined || clock === undefined) this.#endIfFailed()
+    else {
+      this.#end(this.#faultOf(record, request, clock))
+      this.#clocks = [clock, ...this.#clocks.filter((other) => other !== clock)]
+      this.#endBackoffs()
       this.shown = { record }
       this.isRolledBack = record?.cluster === this.#hashedKey && isOlder(record, request.known)
       if (this.isRolledBack) return this.#fence(record!)
@@ -132,6 +135,7 @@ export class Arbiter {
     if (this.state.version === 0) this.needs.persistence.strict = { ...this.state, key }
     this.trouble = this.shown = undefined
     this.isRolledBack = false
+    if (this.#request === undefined) this.#endBackoffs()
     this.#learn(record)
     this.follow(record.term)
   }
@@ -151,14 +155,12 @@ export class Arbiter {
   }
 
   tick(): void {
-    const request = this.#request
-    if (request === undefined || this.needs.time.nowMs < request.deadlineMs) return
-    this.#clocks.timedOut()
-    this.#failed(`no answer within ${Math.round(request.deadlineMs - request.askedMs)} ms`)
+    this.#request?.tick()
+    this.#endIfFailed()
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#request?.deadlineMs
+    return this.#request?.nextDeadlineMs()
   }
 
   #learn(record: ClusterRecord): void {
@@ -183,8 +185,11 @@ export class Arbiter {
     this.write(old.version, { ...old, version, term, members: [] })
   }
 
-  #faultOf(record: ClusterRecord | undefined, { known, isWrite }: Request): string | undefined {
-    const { host, port } = this.#clocks.current
+  #faultOf(
+    record: ClusterRecord | undefined,
+    { known, write }: RecordRequest,
+    { address: { host, port } }: RecordClock,
+  ): string | undefined {
     const clock = `the clock at ${host}:${port}`
     const advice = 'run "jwp promote NAME --accept-loss" for the server with the longest log'
     if (known.version === 0) return undefined
@@ -192,40 +197,37 @@ export class Arbiter {
     if (record.cluster !== this.#hashedKey)
       return `${clock} belongs to another cluster: check --clock. If the record was lost and an emptied server has founded that cluster, stop that server, empty its folder again, remove the record, and ${advice}`
     if (isFence(record)) return `${clock} had a rolled-back record, which is now fenced: ${advice}`
-    if (!isOlder(record, known) && !(isWrite && record.version === known.version)) return undefined
+    if (!isOlder(record, known) && !(write !== undefined && record.version === known.version))
+      return undefined
     return `${clock} has a rolled-back record (version ${record.version}, this server has seen ${known.version}): ${advice}`
   }
 
   #ask(write: RecordWrite | undefined): void {
-    const { time, timers, clocks, outbox, persistence } = this.needs
-    this.#clocks.learn(clocks.known)
-    const nonce = this.#nextNonce++
-    const askedMs = time.nowMs
-    const deadlineMs = askedMs + this.#clocks.timeoutMs(timers.attachTimeoutMs())
-    this.#request = { nonce, askedMs, deadlineMs, isWrite: write !== undefined, known: this.state }
-    const { current: clock, isSilent: anew } = this.#clocks
-    const send = (): void => outbox.push({ type: 'ask-record', clock, nonce, write, anew })
-    // Before creating the cluster record, store its key on disk. If a crash lost the key, the record could never be
-    // updated.
-    if (write?.ifVersion === 0) persistence.onceStored(send)
-    else send()
+    const { all } = this.needs.clocks
+    const kept = this.#clocks.filter((clock) => all.some((address) => isSameClock(address, clock.address)))
+    const added = all.filter((address) => !kept.some((clock) => isSameClock(address, clock.address)))
+    this.#clocks = [...kept, ...added.map((address) => ({ address, timeout: new ClockTimeout() }))]
+    this.#request = new RecordRequest(this.#requestNeeds, this.#clocks, write, this.state)
   }
 
-  #failed(info: string): void {
-    const { host, port } = this.#clocks.current
+  /** Timeouts that a fault has doubled must not slow down the recovery from the next one. */
+  #endBackoffs(): void {
+    for (const { timeout } of this.#clocks) timeout.endBackoff()
+  }
+
+  #endIfFailed(): void {
+    const request = this.#request
+    if (request?.failure === undefined) return
     this.shown = undefined
-    this.#end(`cannot use the record at the clock ${host}:${port}: ${info}`)
-    if (!this.#clocks.pass()) return
-    this.#notBeforeMs = 0
-    this.#endedMs = -Infinity
+    // With several clocks the pause counts from the start, so that a request is open when etcd's election ends.
+    this.#end(request.failure, this.#clocks.length > 1 ? request.startedMs : undefined)
   }
 
-  #end(trouble: string | undefined): void {
-    const { time, options } = this.needs
+  #end(trouble: string | undefined, endedMs = this.needs.time.nowMs): void {
     this.#request = undefined
     this.trouble = trouble
-    this.#endedMs = time.nowMs
-    this.#notBeforeMs = trouble === undefined ? 0 : time.nowMs + options.timing.heartbeatEveryMs
+    this.#endedMs = endedMs
+    this.#notBeforeMs = trouble === undefined ? 0 : endedMs + this.needs.options.timing.heartbeatEveryMs
   }
 }
 

@@ -5,9 +5,14 @@
  */
 import type { Service } from '@jwp/protocol/internal'
 import type { TreeParts } from '../parts.js'
+import type { Arbiter } from './arbiter.js'
 
 /** Cap on the distinct reasons that are logged during one outage. */
 const maxReported = 8
+
+export interface AvailabilityNeeds extends TreeParts {
+  readonly arbiter: Pick<Arbiter, 'patienceMs'>
+}
 
 export class Availability {
   service: Service = 'off'
@@ -25,7 +30,7 @@ export class Availability {
   #hadAllMembers = false
   readonly #reported = new Set<string>()
 
-  constructor(private readonly needs: TreeParts) {}
+  constructor(private readonly needs: AvailabilityNeeds) {}
 
   neighbourLost(): void {
     this.#lostHeardMs = this.needs.links.lostHeardMs
@@ -47,7 +52,7 @@ export class Availability {
    * @param hasAllMembers this root waits only for the disks of its children, so no other server can do better
    */
   review(why: string | undefined, hasAllMembers: boolean): void {
-    const { time, options, timers, children } = this.needs
+    const { time, options, timers, children, arbiter } = this.needs
     const { silenceLimitMs, heartbeatEveryMs } = options.timing
     const sinceMs = this.#lostHeardMs ?? time.nowMs
     this.#lostHeardMs = undefined
@@ -65,7 +70,10 @@ export class Availability {
     this.#hasReachedServer ||= hasAllMembers
     // If a new root may soon be elected, keep clients connected for a grace period. Replacing a silent root takes two
     // rounds of polling, which does not justify disconnecting them all.
-    this.#endsAtMs = this.#pausesAtMs + (this.#hasReachedServer || children.count > 0 ? timers.graceMs() : 0)
+    // A server that has reached no other waits for one poll, since a busy machine is slow to connect.
+    const isAlone = !this.#hasReachedServer && children.count === 0
+    const graceMs = isAlone ? timers.attachTimeoutMs() : timers.graceMs() + arbiter.patienceMs
+    this.#endsAtMs = this.#pausesAtMs + graceMs
     if (hasAllMembers) this.#endsAtMs = Infinity
     if (time.nowMs < this.#pausesAtMs) return
     this.#set(this.service === 'off' || time.nowMs >= this.#endsAtMs ? 'off' : 'paused', why)

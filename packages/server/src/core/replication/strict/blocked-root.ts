@@ -42,7 +42,7 @@ export class BlockedRoot {
     const { members, arbiter, time, timers, log } = this.needs
     if (members.missing.length === 0) return void this.reset()
     const untilMs = time.nowMs + waitInPollTimeouts * timers.attachTimeoutMs()
-    this.#missingUntilMs ??= untilMs
+    this.#missingUntilMs ??= untilMs + arbiter.patienceMs
     this.#invitingUntilMs = members.wantsChildren ? (this.#invitingUntilMs ?? untilMs) : undefined
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return undefined
     this.#suspended = { term: arbiter.state.term, lastIndex: log.last }

@@ -46,7 +46,7 @@ export class StrictMode implements TreeListener {
     this.arbiter = new Arbiter(needs)
     this.members = new MemberSet({ ...needs, arbiter: this.arbiter })
     this.takeover = new Takeover({ ...needs, arbiter: this.arbiter })
-    this.availability = new Availability(needs)
+    this.availability = new Availability({ ...needs, arbiter: this.arbiter })
     this.blockedRoot = new BlockedRoot({ ...needs, arbiter: this.arbiter, members: this.members })
     this.moveUp = new MoveUp(needs)
     this.quorumCheck = new QuorumCheck({ ...needs, rootHasFreeSlot: () => this.#above?.hasFreeSlot === true })
@@ -173,7 +173,6 @@ export class StrictMode implements TreeListener {
   }
 
   #endChecks(): void {
-    if (this.#checks.length > 0 && this.arbiter.hasUntriedClock) return this.arbiter.refresh(0)
     const above = this.#above?.service === 'on' ? this.#above.trouble : undefined
     for (const done of this.#checks.splice(0)) done(this.arbiter.trouble ?? above)
   }
