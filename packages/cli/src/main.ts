@@ -7,11 +7,13 @@ import { settings } from '@oclif/core/settings'
 import { createRequire } from 'node:module'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { hostNames } from '@jwp/lines/internal'
 import { rewriteArgv } from './argv/argv-rewriting.js'
 import { knownFlagsOf, singleDashFlagsOf } from './argv/known-flags.js'
 import { explainFailure } from './failure/explain-failure.js'
 import { printFailure } from './failure/print-failure.js'
 import { guardOutput } from './run/output-guard.js'
+import { printWarning } from './terminal/print.js'
 
 /** Runs one `jwp` command line. Failures are printed for people and set the exit code; nothing is thrown. */
 export async function main(argv: readonly string[]): Promise<void> {
@@ -21,6 +23,8 @@ export async function main(argv: readonly string[]): Promise<void> {
   const table = await tableFor(id)
   // This must follow loading the commands, which is when oclif adds the listener that the guard replaces.
   guardOutput()
+  // Servers and clocks have a log for this.
+  if (id !== 'server' && id !== 'clock') hostNames.onSlow(printWarning)
   const command = id !== undefined && Object.hasOwn(table.commands, id) ? table.commands[id] : undefined
   try {
     await run(

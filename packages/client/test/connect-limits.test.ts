@@ -1,7 +1,7 @@
 /** How long a client waits for a connection to open: longer for servers that are far away. */
 import test from 'ava'
 import { ConnectLimits } from '#dist/core/connect-limits.js'
-import { CoreBench, dialledIn, linesIn, serverAt } from './support/core-bench.js'
+import { CoreBench, dialledIn, eventsIn, linesIn, serverAt } from './support/core-bench.js'
 
 const limits = { connectWithinMs: 1_000, connectAtMostMs: 4_000 }
 
@@ -81,4 +81,25 @@ test('the login timeout starts at 3 s and doubles with each server tried, and th
   t.deepEqual(loginTimeoutsMs(5), [3_000, 6_000, 12_000, 12_000, 12_000])
   t.deepEqual(loginTimeoutsMs(2), [3_000, 12_000])
   t.deepEqual(loginTimeoutsMs(1), [12_000])
+})
+
+test('a slow look-up does not count towards the connect timeout, and causes a warning', (t) => {
+  const bench = new CoreBench()
+  bench.give({ type: 'start' })
+  const limitMs = bench.core.nextDeadlineMs()! - bench.nowMs
+  bench.take()
+  bench.give({ type: 'resolving' })
+  bench.advance(10_100)
+  bench.give({ type: 'resolved' })
+  t.deepEqual(eventsIn(bench.take()), [
+    { event: 'warning', info: 'waited 10100 ms for the look-up of jwp.test: check the name servers' },
+  ])
+  t.is(dial(bench, Infinity), limitMs)
+})
+
+test('a client gives up on a look-up that does not end', (t) => {
+  const bench = new CoreBench()
+  bench.give({ type: 'start' })
+  bench.give({ type: 'resolving' })
+  t.is(dial(bench, Infinity), 12_000)
 })

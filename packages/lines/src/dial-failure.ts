@@ -13,6 +13,8 @@ export interface DialTarget {
   readonly tls?: DialTls | undefined
   /** With TLS: the application protocol to announce (ALPN). The peer need not select it. */
   readonly protocol?: string | undefined
+  /** How long to wait for a look-up of the host if its last addresses are known. Default: 1 s. */
+  readonly lookupWaitMs?: number | undefined
 }
 
 /** The local address and TLS settings that a process uses for all outgoing connections. */

@@ -1,12 +1,14 @@
 /** Opens a socket to another process, plain or with TLS. */
-import { lookup as dnsLookup, type LookupAddress } from 'node:dns'
 import { isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import type { DialTarget } from './dial-failure.js'
+import { hostNames, type Resolution } from './host-names.js'
 import { raceAddresses } from './race-addresses.js'
 import { tlsOptionsOf } from './tls.js'
 
 export interface SocketOutcome {
+  /** The host's addresses are known. For an address or `localhost`, this is called before `openSocket` returns. */
+  onResolved?(): void
   /** The TCP connection is established. */
   onConnected?(): void
   /** The socket is ready for use. With TLS, the peer's certificate has been verified. */
@@ -55,12 +57,18 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
       open(secured)
     })
   }
-  lookupQuickly(host, from === undefined ? 0 : isIP(from), (error, addresses) => {
+  const connect = (resolution: Resolution): void => {
     if (isOver) return
-    if (error !== null || addresses.length === 0) {
-      fail(error ?? Object.assign(new Error(`no usable address for ${host}`), { code: 'EADDRNOTAVAIL' }))
-      return
-    }
+    if (resolution instanceof Error) return fail(resolution)
+    outcome.onResolved?.()
+    const addresses = resolution.filter(
+      ({ family }) => from === undefined || isIP(host) !== 0 || family === isIP(from),
+    )
+    if (addresses.length === 0)
+      return process.nextTick(
+        fail,
+        Object.assign(new Error(`no usable address for ${host}`), { code: 'EADDRNOTAVAIL' }),
+      )
     const race = raceAddresses(
       addresses,
       { port, noDelay: true, ...local },
@@ -76,7 +84,8 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
     cancel = () => {
       race.cancel()
     }
-  })
+  }
+  hostNames.resolve(host, connect, target.lookupWaitMs)
   return {
     cancel: () => {
       if (isOver) return
@@ -85,26 +94,3 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
     },
   }
 }
-
-/**
- * `localhost` is resolved directly: a real look-up shares its thread pool with password hashing, and failover must not
- * wait for that.
- *
- * @param family 4, 6, or 0 for both
- */
-function lookupQuickly(
-  host: string,
-  family: number,
-  found: (error: Error | null, addresses: readonly LookupAddress[]) => void,
-): void {
-  const ofFamily = (addresses: LookupAddress[]): LookupAddress[] =>
-    family === 0 ? addresses : addresses.filter((each) => each.family === family)
-  if (isIP(host) !== 0) found(null, [{ address: host, family: isIP(host) }])
-  else if (host === 'localhost') found(null, ofFamily(localAddresses))
-  else dnsLookup(host, { all: true, family }, found)
-}
-
-const localAddresses: LookupAddress[] = [
-  { address: '127.0.0.1', family: 4 },
-  { address: '::1', family: 6 },
-]

@@ -12,6 +12,7 @@ import {
   type DialAttempt,
   type DialTarget,
 } from '@jwp/lines'
+import { briefLookupWaitMs } from '@jwp/lines/internal'
 import { linkProtocol } from './handshake-queue.js'
 import type { DialOutcome, LinkLimits } from './link.js'
 import { DialledPeer } from './net-ipc-peer.js'
@@ -41,7 +42,8 @@ class LinkAttempt {
   readonly #outcome: DialOutcome
   readonly #limits: LinkLimits
   readonly #opening: { cancel(): void }
-  readonly #timer: NodeJS.Timeout
+  /** Set once the host's name is resolved, since a look-up does not count towards the timeout. */
+  #timer: NodeJS.Timeout | undefined
   /** Set once the socket has opened. */
   #socket: Socket | undefined
   #handshakeStartMs = 0
@@ -52,8 +54,11 @@ class LinkAttempt {
     this.#target = target
     this.#outcome = outcome
     this.#limits = limits
-    const announced = { ...target, protocol: linkProtocol }
+    const announced = { ...target, protocol: linkProtocol, lookupWaitMs: briefLookupWaitMs }
     this.#opening = openSocket(announced, {
+      onResolved: () => {
+        this.#timer = setTimeout(() => this.#failed(undefined), limits.handshakeTimeoutMs)
+      },
       onConnected: () => {
         outcome.onConnected?.()
       },
@@ -64,9 +69,6 @@ class LinkAttempt {
         this.#failed(error)
       },
     })
-    this.#timer = setTimeout(() => {
-      this.#failed(undefined)
-    }, limits.handshakeTimeoutMs)
   }
 
   cancel(): void {

@@ -41,6 +41,7 @@ const exported: Readonly<Record<string, string>> = {
   '@jwp/lines': 'lines',
   '@jwp/protocol/options': 'protocol',
   '@jwp/transport': 'transport',
+  '@jwp/lines/internal': 'lines',
   '@jwp/transport/internal': 'transport',
   '@jwp/server': 'server/shell',
   '@jwp/server/internal': 'server/shell',

@@ -8,6 +8,7 @@ import {
 import { request as tlsRequest } from 'node:https'
 import { isLoopbackHost } from '@jwp/protocol'
 import { isFromThisMachine } from '@jwp/lines'
+import { hostNames } from '@jwp/lines/internal'
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { listLocalServers, type LocalServer } from '@jwp/server'
 import { linkProtocol } from '@jwp/transport/internal'
@@ -148,7 +149,13 @@ export function requestAsOperator(
 }
 
 function unsentRequest({ host, port, token, tls }: OperatorTarget, more: RequestOptions): ClientRequest {
-  const options = { ...more, host, port, headers: { authorization: `Bearer ${token}` } }
+  const options = {
+    ...more,
+    host,
+    port,
+    lookup: hostNames.forNode(),
+    headers: { authorization: `Bearer ${token}` },
+  }
   if (tls === undefined) return plainRequest(options)
   const { context, checksHost } = dialTlsOf(tls)
   // A member of the cluster asks for the cluster's certificate, also under a name that the public one covers. nginx

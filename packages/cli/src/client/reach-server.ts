@@ -26,11 +26,15 @@ export function reachServer({ hostname, port }: Endpoint, tls: ClientTls | undef
         )
     }
     if (flawOf(target) !== undefined) return failWith(undefined)
-    const timeout = setTimeout(() => {
+    const timedOut = (): void => {
       attempt.cancel()
       fail(`${hostname}:${port} is not responding`, 'check the host, port (-rh, -rp) and firewalls')
-    }, limitMs)
+    }
+    let timeout: NodeJS.Timeout | undefined
     const attempt = openSocket(target, {
+      onResolved: () => {
+        timeout = setTimeout(timedOut, limitMs)
+      },
       onOpen: (socket) => {
         clearTimeout(timeout)
         socket.on('error', () => undefined)

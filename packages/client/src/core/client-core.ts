@@ -214,6 +214,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         this.#closing.advance()
         if (this.#closing.hasLoggedOut) return
         return this.#search.isOnline ? this.#tickOnline() : this.#search.tick()
+      case 'resolving':
+        return this.#search.resolving()
+      case 'resolved':
+        return this.#search.resolved()
       case 'connected':
         return this.#search.connected() ? this.#login.begin() : undefined
       case 'connect-failed':

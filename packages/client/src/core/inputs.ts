@@ -53,6 +53,8 @@ export type ClientInput =
   | { readonly type: 'start' }
   /** The time that `nextDeadlineMs` asked for has come. */
   | { readonly type: 'tick' }
+  /** The last `dial` waits for a slow look-up of its host, or that wait has ended. */
+  | { readonly type: 'resolving' | 'resolved' }
   /** The last `dial` has opened. */
   | { readonly type: 'connected' }
   | { readonly type: 'connect-failed'; readonly info: string }

@@ -24,6 +24,10 @@ export interface ServerSearchNeeds {
 
 /** A login may wait for the root, and for retransmissions. */
 const roundTripsPerLogin = 10
+/** The timeout for a look-up of a host. Each silent name server usually costs 5 s, and a host has up to three. */
+const lookupTimeoutMs = 12_000
+/** A look-up that delays a dial this long causes a warning. */
+const slowLookupMs = 500
 
 export class ServerSearch {
   readonly #needs: ServerSearchNeeds
@@ -57,6 +61,21 @@ export class ServerSearch {
 
   start(): void {
     if (this.#phase.is === 'idle') this.#tryNext()
+  }
+
+  /** A look-up does not count towards the timeout of its dial. */
+  resolving(): void {
+    if (this.#phase.is === 'dialling')
+      this.#phase = { ...this.#phase, deadlineMs: this.#needs.time.nowMs + lookupTimeoutMs }
+  }
+
+  resolved(): void {
+    if (this.#phase.is !== 'dialling') return
+    const { endpoint, sinceMs } = this.#phase
+    const tookMs = Math.round(this.#needs.time.nowMs - sinceMs)
+    this.#startDialTimeout(endpoint)
+    const info = `waited ${tookMs} ms for the look-up of ${endpoint.hostname}: check the name servers`
+    if (tookMs >= slowLookupMs) this.#needs.outbox.report({ event: 'warning', info })
   }
 
   /** Handles an opened connection. Returns true if it was expected, in which case the caller logs in. */
@@ -201,9 +220,13 @@ export class ServerSearch {
       this.#returnToElection()
       return
     }
-    const { endpoint } = next
+    this.#startDialTimeout(next.endpoint)
+    this.#needs.outbox.push({ type: 'dial', endpoint: next.endpoint })
+  }
+
+  #startDialTimeout(endpoint: Endpoint): void {
+    const { nowMs } = this.#needs.time
     const deadlineMs = nowMs + Math.min(this.#connectLimits.of(endpoint), this.#election.limitMs)
     this.#phase = { is: 'dialling', endpoint, sinceMs: nowMs, deadlineMs }
-    this.#needs.outbox.push({ type: 'dial', endpoint })
   }
 }

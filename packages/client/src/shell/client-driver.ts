@@ -182,6 +182,7 @@ export class ClientDriver {
     this.#dialling = dialServer(
       { ...endpoint, tls: this.#tls },
       {
+        onLookup: (type) => this.handle({ type }),
         onOpen: (line) => {
           this.#dialling = undefined
           // Servers that are learned over TLS are not dialled without it.

@@ -1,6 +1,7 @@
 /** Node's connection to a `ws://` or `wss://` URL. Its library is loaded when the first one is dialled. */
 import type { Socket as NetSocket } from 'node:net'
 import type { DialAttempt, DialTls } from '@jwp/lines'
+import { hostNames } from '@jwp/lines/internal'
 import { maxPlaceBytes } from '@jwp/protocol'
 import type { WebSocket } from 'ws'
 import { webSocketBatchLength, type DialOutcome, type ServerConnection } from './server-connection.js'
@@ -19,7 +20,8 @@ export function dialWebSocket(url: string, tls: DialTls | undefined, outcome: Di
     .then(({ WebSocket: Socket }) => {
       if (isOver) return
       const trust = tls && { secureContext: tls.context }
-      const opening = (socket = new Socket(url, 'jwp.v1', { ...trust, perMessageDeflate: false }))
+      const options = { ...trust, perMessageDeflate: false, lookup: hostNames.forNode() }
+      const opening = (socket = new Socket(url, 'jwp.v1', options))
       opening.on('error', fail)
       opening.once('upgrade', ({ socket: stream }) => {
         opening.once('open', () => {

@@ -11,6 +11,7 @@ import {
   type DialAttempt,
   type DialTls,
 } from '@jwp/lines'
+import { briefLookupWaitMs, hostNames } from '@jwp/lines/internal'
 import { maxFinishedLineBytes, maxPlaceBytes } from '@jwp/protocol'
 import { dialWebSocket } from './dial-web-socket.js'
 import type { DialOutcome, DialPlan, ServerConnection } from './server-connection.js'
@@ -56,10 +57,40 @@ export const defaultServers = (_needsTls: boolean): readonly string[] => []
 /** @throws Error if `ca` is not a valid certificate. */
 export const dialTlsOf = (tls: ClientTls | undefined): DialTls | undefined => tls && asClient(tls)
 
-export function dialServer(
-  { hostname, port, url, tls }: DialPlan<DialTls>,
-  outcome: DialOutcome,
-): DialAttempt {
+export function dialServer(plan: DialPlan<DialTls>, outcome: DialOutcome): DialAttempt {
+  let isSlow = false
+  const timer = setTimeout(() => {
+    isSlow = true
+    outcome.onLookup?.('resolving')
+  }, briefLookupWaitMs)
+  // The dial shares this look-up.
+  hostNames.resolve(plan.hostname, () => {
+    clearTimeout(timer)
+    if (isSlow) outcome.onLookup?.('resolved')
+  })
+  const stopReporting = (): void => {
+    clearTimeout(timer)
+    isSlow = false
+  }
+  const attempt = dial(plan, {
+    onOpen: (line) => {
+      stopReporting()
+      outcome.onOpen(line)
+    },
+    onFailure: (info) => {
+      stopReporting()
+      outcome.onFailure(info)
+    },
+  })
+  return {
+    cancel: () => {
+      stopReporting()
+      attempt.cancel()
+    },
+  }
+}
+
+function dial({ hostname, port, url, tls }: DialPlan<DialTls>, outcome: DialOutcome): DialAttempt {
   if (url !== undefined) return dialWebSocket(url, tls, outcome)
   return dialLines(
     { host: hostname, port, tls },

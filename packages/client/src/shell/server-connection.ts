@@ -26,6 +26,8 @@ export const webSocketBatchLength = 8_192
 
 /** The callbacks of a dial. Exactly one is called, asynchronously. */
 export interface DialOutcome {
+  /** A look-up of the host is slow, or has ended after being reported as slow. Only Node reports this. */
+  onLookup?(state: 'resolving' | 'resolved'): void
   onOpen(line: ServerConnection): void
   onFailure(info: string): void
 }

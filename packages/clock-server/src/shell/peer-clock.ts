@@ -8,6 +8,7 @@ import {
   type SharedClockInput,
 } from '@jwp/clock-server/core'
 import { dialLines, nodeAlarmClock, type DialAttempt } from '@jwp/lines'
+import { hostNames } from '@jwp/lines/internal'
 import { isLoopbackHost, MachineDriver, type ClockAddress } from '@jwp/protocol'
 import type { Answer, ClientInput, ClockEngine, ClockState, LeadershipState } from './clock-engine.js'
 import type { ClockLog } from './clock-log.js'
@@ -36,6 +37,7 @@ export class PeerClock implements ClockEngine {
   #storeFailures = 0
   #probes: NodeJS.Timeout | undefined
   #probe: DialAttempt | undefined
+  #endLookupWarnings: (() => void) | undefined
   #released!: () => void
   readonly #gone = new Promise<void>((resolve) => {
     this.#released = resolve
@@ -70,6 +72,8 @@ export class PeerClock implements ClockEngine {
     log.info(`replicated clock, using etcd at ${endpoints.join(', ')}`)
     if (credentials.user !== undefined && endpoints.some(isUnencrypted))
       log.warn('the etcd password crosses the network unencrypted: use https:// addresses in --peers')
+    this.#endLookupWarnings = hostNames.onSlow((warning) => log.warn(warning))
+    void hostNames.prepare(endpoints.filter((each) => URL.canParse(each)).map((each) => new URL(each).hostname))
     this.#driver.handle({ type: 'start' })
     this.#probes = setInterval(() => this.#probeLeader(), this.#options.leaseMs)
   }
@@ -121,6 +125,7 @@ export class PeerClock implements ClockEngine {
   /** The lease is given back, so that the next clock need not wait for it. */
   async stop(): Promise<void> {
     clearInterval(this.#probes)
+    this.#endLookupWarnings?.()
     this.#probe?.cancel()
     this.#driver.handle({ type: 'release' })
     await this.#gone

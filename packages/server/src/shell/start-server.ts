@@ -31,6 +31,7 @@ import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
 import { openData } from './open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
+import { PeerNames } from './peer-names.js'
 import { RecordConnections } from './record-connection.js'
 import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
@@ -110,6 +111,7 @@ class ServerShell implements RunningServer {
   readonly #links: LinkShell
   readonly #clock: TimestampConnection
   readonly #record: RecordConnections
+  readonly #peerNames = new PeerNames()
   readonly #hashing: SecretHashing
   readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
@@ -197,7 +199,10 @@ class ServerShell implements RunningServer {
     this.#disk = await openData(this.#options)
     let port: SharedPort | undefined
     try {
-      const parent = this.#parent()
+      const remembered = this.#rememberedContacts()
+      const { remote } = this.#options
+      const parent = remote && addressOfRemote(remote, { mayBeDown: remembered.length > 0 })
+      await this.#peerNames.prepareStart(this.#options, remembered)
       port = await listen(
         this.#options,
         {
@@ -231,18 +236,16 @@ class ServerShell implements RunningServer {
       this.#begin(parent)
     } catch (error) {
       port?.close()
+      this.#peerNames.close()
       await this.#disk?.abandon()
       throw error
     }
   }
 
-  /** @throws CannotStart if the parent's secret cannot be found */
-  #parent(): Address | undefined {
-    const { remote, listenPort } = this.#options
-    if (remote === undefined) return undefined
-    const remembered =
-      this.#disk?.log.contacts ?? rememberedAt(fileKeyOf(listenPort, sourceOf(this.#options)))
-    return addressOfRemote(remote, { mayBeDown: remembered.length > 0 })
+  #rememberedContacts(): readonly Address[] {
+    return (
+      this.#disk?.log.contacts ?? rememberedAt(fileKeyOf(this.#options.listenPort, sourceOf(this.#options)))
+    )
   }
 
   /** Completes the start synchronously once the port is open, so that everything exists before a peer can connect. */
@@ -303,6 +306,7 @@ class ServerShell implements RunningServer {
     )
     this.#log.info(`listening on port ${port}`, { port, id: `${this.#self.name}#${coreOptions.incarnation}` })
     this.#log.info(describeClock(coreOptions.clock, parent !== undefined))
+    this.#peerNames.logTo(this.warn)
     this.#reportCertificates(this.#options)
     this.#disk?.start(this.#handle, this.warn)
     this.#driver.handle({ type: 'start' })
@@ -342,6 +346,7 @@ class ServerShell implements RunningServer {
       rememberContacts: (contacts) => {
         this.#knownServers = contacts
         this.#contacts.remember(contacts)
+        this.#peerNames.learned(contacts)
       },
       disk: this.#disk,
       starter: this.#makeStarter(options),
@@ -463,6 +468,7 @@ class ServerShell implements RunningServer {
     this.#accounts.end()
     this.#clock.close()
     this.#record.close()
+    this.#peerNames.close()
     this.#links.closeAll()
   }
 

@@ -2,6 +2,7 @@
 import { request as plainRequest, type IncomingMessage } from 'node:http'
 import { request as tlsRequest } from 'node:https'
 import { text } from 'node:stream/consumers'
+import { briefLookupWaitMs, hostNames } from '@jwp/lines/internal'
 
 /** PEM. Without `ca`, Node's trusted CAs apply. */
 export interface EtcdTls {
@@ -45,6 +46,8 @@ const unansweredTokenMs = 5_000
  * authentication has just been turned on.
  */
 const needsLogin = /invalid auth token|revision (of auth store|in header) is old|user name is empty/
+
+const lookup = hostNames.forNode(briefLookupWaitMs)
 
 export class EtcdGateway {
   readonly #credentials: EtcdCredentials
@@ -104,7 +107,7 @@ export class EtcdGateway {
     const request = url.protocol === 'https:' ? tlsRequest : plainRequest
     const headers = token === undefined ? {} : { authorization: token }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(url, { method: 'POST', headers, signal, ca, cert, key }, resolve)
+      request(url, { method: 'POST', headers, signal, lookup, ca, cert, key }, resolve)
         .on('error', reject)
         .end(JSON.stringify(body))
     })

@@ -10,6 +10,7 @@ import {
   type ServerStatus,
 } from '@jwp/protocol'
 import type { DialAttempt, DialTls } from '@jwp/lines'
+import { briefLookupWaitMs, hostNames } from '@jwp/lines/internal'
 import { dialLink, type Link } from '@jwp/transport'
 import { denialCode } from '../../core/replication/tree/stop-code.js'
 import { isQueryResult, offersQueries, type QueryMessage } from './link-queries.js'
@@ -24,13 +25,16 @@ const tlsFailures = { handshake: 'no-tls', 'unknown-ca': 'untrusted' } as const
 interface PendingRequest<Answer> {
   readonly resolve: (answer: Answer) => void
   readonly reject: (failure: NoStatus) => void
-  readonly limit: NodeJS.Timeout
+  /** Set once the host's name is resolved. */
+  limit?: NodeJS.Timeout
 }
 
 export class StatusConnection {
   readonly #target: StatusTarget
   readonly #endpoint: string
   readonly #attempt: DialAttempt
+  /** The look-up of the host does not count towards the time for an answer. */
+  readonly #resolved: Promise<unknown>
   #link: Link | undefined
   #requests: PendingRequest<ServerStatus>[] = []
   readonly #queries = new Map<number, PendingRequest<string>>()
@@ -42,6 +46,7 @@ export class StatusConnection {
   constructor(target: StatusTarget, tls: DialTls | undefined) {
     this.#target = target
     this.#endpoint = `${target.host}:${target.port}`
+    this.#resolved = new Promise((done) => hostNames.resolve(target.host, done, briefLookupWaitMs))
     this.#attempt = dialLink(
       { host: target.host, port: target.port, tls },
       {
@@ -60,11 +65,15 @@ export class StatusConnection {
   ask(): Promise<ServerStatus> {
     return new Promise((resolve, reject) => {
       if (this.#failure) return reject(this.#failure)
-      const limit = setTimeout(
-        () => this.#end(unreachable(`${this.#endpoint} does not answer`)),
-        answerLimitMs,
-      )
-      this.#requests.push({ resolve, reject, limit })
+      const request: PendingRequest<ServerStatus> = { resolve, reject }
+      this.#requests.push(request)
+      void this.#resolved.then(() => {
+        if (!this.#requests.includes(request)) return
+        request.limit = setTimeout(
+          () => this.#end(unreachable(`${this.#endpoint} does not answer`)),
+          answerLimitMs,
+        )
+      })
       if (this.#link) this.#send(this.#link)
     })
   }
