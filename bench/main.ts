@@ -11,6 +11,7 @@ import { measureHealing } from './healing.js'
 import { fullLogRows, runFullLog } from './history/full-log.js'
 import { runHistory } from './history/index.js'
 import { runScaling } from './history/scaling.js'
+import { measureHostFailover } from './host-failover.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
 import { measureOperatorQueries } from './operator-queries.js'
@@ -40,12 +41,13 @@ const ownBenches: Benches = {
   'operator-queries': measureOperatorQueries,
   playground: measurePlayground,
 }
-const benches: Benches = { ...ownBenches, phone: measurePhone }
+const benches: Benches = { ...ownBenches, phone: measurePhone, 'host-failover': measureHostFailover }
 
 const usage = `${peersUsage}
 npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with their spread (--rounds: 5)
 npm run bench -- ${Object.keys(ownBenches).join('|')} …
 npm run bench -- phone [--rounds N] [--json]       a page on a slow link, beside Socket.IO (needs root)
+npm run bench -- host-failover [--rounds N]        N failures of one host of three, in strict mode (needs root)
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
 npm run bench -- full-log [ROW…] [--case WORD]      costs with a full log: ${fullLogRows.join(', ')}
