@@ -52,6 +52,24 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is not committing, or cannot fail over'
           description: Run jwp doctor, which names the missing server or clock.
+      # The delay allows for the restart of a host.
+      - alert: JwpHasNoSpare
+        expr: min by (job, cluster, part) (jwp_strict_spares) < 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'One more failure can stop the cluster {{ or $labels.cluster $labels.job }}: it has no spare ({{ $labels.part }})'
+          description: Run jwp doctor, which names what is down or missing.
+      # Remove this rule if both sides of a partition are meant to go on. A host is an instance without its port.
+      - alert: JwpClusterCanFork
+        expr: >-
+          count by (job, cluster) (group by (job, cluster, host) (
+          label_replace(jwp_strict == 0, "host", "$1", "instance", "(.+):[0-9]+"))) > 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The cluster {{ or $labels.cluster $labels.job }} runs in the default mode on {{ $value }} hosts'
+          description: Each side of a partition would order its own messages. Convert the cluster to strict mode.
       - alert: JwpDiskStalled
         expr: jwp_disk_stalled == 1
         for: 30s

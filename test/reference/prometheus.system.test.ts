@@ -24,6 +24,13 @@ let targets: [production: TargetGroup, staging: TargetGroup]
 /** The names of the alerts that have fired for their faults. */
 const seen = new Set<string>()
 
+/** The alerts that are true of the two layouts: the default mode on three hosts, and two members with one clock. */
+const ofLayouts = [
+  'JwpClusterCanFork production',
+  'JwpHasNoSpare staging clocks',
+  'JwpHasNoSpare staging members',
+]
+
 const shipped = (file: string): string => readFileSync(inCheckout(`deploy/monitoring/${file}`), 'utf8')
 const instanceOf = (host: Host): string => `${host.name}:3781`
 const at = (alert: string, ...hosts: Host[]): string[] => hosts.map((host) => `${alert} ${instanceOf(host)}`)
@@ -77,13 +84,15 @@ async function check(t: ExecutionContext, { cause, fires, mayFire = [], repair }
   }
   if (repair !== undefined) await untilResolved([...fires, ...mayFire])
   const isExcused = (alert: string): boolean =>
-    !fires.includes(alert) && (earlier.includes(alert) || mayFire.includes(alert) || isRealStall(alert))
+    !fires.includes(alert) && (earlier.includes(alert) || mayFire.includes(alert) || isUsual(alert))
   t.deepEqual(
     (await prometheus.firedSince(startMs)).filter((alert) => !isExcused(alert)),
     fires.toSorted(),
   )
   for (const alert of fires) seen.add(alert.split(' ')[0]!)
 }
+
+const isUsual = (alert: string): boolean => ofLayouts.includes(alert) || isRealStall(alert)
 
 /** A busy machine stalls servers too. Their logs then say so. */
 function isRealStall(alert: string): boolean {
@@ -98,9 +107,7 @@ async function untilResolved(alerts?: readonly string[]): Promise<void> {
   await until(
     () => `the end of ${active.join(', ')}`,
     async () => {
-      active = (await prometheus.activeAlerts()).filter(
-        (alert) => alerts?.includes(alert) ?? !isRealStall(alert),
-      )
+      active = (await prometheus.activeAlerts()).filter((alert) => alerts?.includes(alert) ?? !isUsual(alert))
       return active.length === 0
     },
   )
@@ -134,7 +141,11 @@ function publish(host: Host, topic: string, count: number, bytes = 1): Promise<s
   return publisher.output()
 }
 
-test.serial('two healthy clusters raise no alert, and every panel has data for each', async (t) => {
+test.serial('one cluster can fork, and the other has no spares', (t) =>
+  check(t, { cause: () => undefined, fires: ofLayouts }),
+)
+
+test.serial('two healthy clusters raise no other alert, and every panel has data for each', async (t) => {
   const startMs = Date.now()
   await until(
     'six minutes are scraped',
@@ -142,7 +153,7 @@ test.serial('two healthy clusters raise no alert, and every panel has data for e
   )
   const alerts = [...(await prometheus.firedSince(startMs)), ...(await prometheus.activeAlerts())]
   t.deepEqual(
-    alerts.filter((alert) => !isRealStall(alert)),
+    alerts.filter((alert) => !isUsual(alert)),
     [],
   )
 
@@ -283,7 +294,7 @@ test.serial('the targets of one cluster vanish, and then those of both', (t) =>
       const startMs = Date.now()
       prometheus.setTargets([targets[0]])
       const fired = async (): Promise<string[]> =>
-        (await prometheus.firedSince(startMs)).filter((alert) => !isRealStall(alert))
+        (await prometheus.firedSince(startMs)).filter((alert) => !isUsual(alert))
       await until('an alert fires', async () => (await fired()).length > 0)
       t.deepEqual(await fired(), ['JwpClusterIsMissing staging'])
       prometheus.setTargets([])
@@ -369,7 +380,7 @@ test.serial('devices fill the quota of sessions', async (t) => {
   })
 })
 
-test.serial('every alert has fired, and all have ended', async (t) => {
+test.serial('every alert has fired, and all faults have ended', async (t) => {
   const names = Array.from(shipped('alerts.yaml').matchAll(/- alert: (\w+)/g), ([, name]) => name)
   t.deepEqual([...seen].sort(), names.sort())
   await untilResolved()

@@ -57,6 +57,12 @@ export interface RecordRequest {
   readonly write?: RecordWrite | undefined
 }
 
+/** The members of etcd in a clock's `--peers`, and how many of them serve its reads. */
+export interface EtcdMembers {
+  readonly members: number
+  readonly answering: number
+}
+
 export interface RecordResult {
   readonly type: 'RECORD_RESULT'
   readonly nonce: number
@@ -67,6 +73,8 @@ export interface RecordResult {
    * writable.
    */
   readonly info?: string | undefined
+  /** Absent for a single clock, before a clock's first count, and in releases up to feature level 7. */
+  readonly etcd?: EtcdMembers | undefined
 }
 
 /**
@@ -108,7 +116,24 @@ export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
   readonly term: number
   /** The names of the in-sync members, as far as this server knows them. */
   readonly members: readonly string[]
+  /** Whether each clock can use the record. Only a root reports this and `etcd`, in releases after feature level 7. */
+  readonly clocks?:
+    readonly { readonly host: string; readonly port: number; readonly isUp: boolean }[] | undefined
+  readonly etcd?: EtcdMembers | undefined
 }
+
+/** How many of each part a strict cluster can lose and still fail over. Undefined if its root does not report that. */
+export interface Spares {
+  readonly members: number
+  readonly clocks: number | undefined
+  readonly etcd: number | undefined
+}
+
+export const sparesOf = ({ members, minInSync, clocks, etcd }: StrictStatus): Spares => ({
+  members: members.length - minInSync,
+  clocks: clocks && clocks.filter(({ isUp }) => isUp).length - 1,
+  etcd: etcd && etcd.answering - Math.floor(etcd.members / 2) - 1,
+})
 
 export const recordProofText = (secret: string): string => `jwp cluster record ${secret}`
 
@@ -131,6 +156,7 @@ const digest = text(64)
 const info = maybe(text(4_096))
 const service = oneOf<Service>(['on', 'paused', 'off'])
 const maxMembers = 1_024
+const etcd = maybe(record({ members: count, answering: count }))
 
 export const clusterRecordShape: Check<ClusterRecord> = record({
   cluster: digest,
@@ -152,6 +178,7 @@ export const recordResultShape: Check<RecordResult> = record({
   nonce: count,
   record: maybe(clusterRecordShape),
   info,
+  etcd,
 })
 
 export const standingShape = record({
@@ -172,4 +199,6 @@ export const strictStatusShape = record({
   minInSync: count,
   term: count,
   members: list(id, maxMembers),
+  clocks: maybe(list(record({ host: text(256), port, isUp: flag }), maxMembers)),
+  etcd,
 })

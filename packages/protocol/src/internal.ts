@@ -27,9 +27,11 @@ export {
   recordProofText,
   recordRequestShape,
   recordResultShape,
+  sparesOf,
 } from './cluster-record.js'
 export type {
   ClusterRecord,
+  EtcdMembers,
   MemberId,
   RecordRequest,
   RecordResult,

@@ -86,10 +86,10 @@ export class Prometheus {
   }
 }
 
-/** Names each alert with its server, or else its cluster: `JwpOrphan beta:3781`, `JwpNoRoot staging`. */
+/** Names each alert with its server, or else its cluster, and any part: `JwpOrphan beta:3781`, `JwpNoRoot staging`. */
 function alertsIn(series: readonly Series[]): string[] {
-  const names = series.map(
-    ({ metric }) => `${metric['alertname']} ${metric['instance'] ?? metric['cluster'] ?? ''}`,
+  const names = series.map(({ metric }) =>
+    [metric['alertname'], metric['instance'] ?? metric['cluster'], metric['part']].join(' '),
   )
   return [...new Set(names.map((name) => name.trim()))].sort()
 }

@@ -81,13 +81,6 @@ export function strictFindings(servers: readonly ServerStatus[]): Finding[] {
       },
     ]
   })
-  const { minInSync = 0, service } = servers.find(({ role }) => role === 'root')?.strict ?? {}
-  if (service === 'on' && strictOnes.length <= minInSync)
-    findings.push({
-      kind: 'risk',
-      what: `there is no spare server: commits stop if one fails (--min-in-sync is ${minInSync})`,
-      next: 'start another server',
-    })
   if (strictOnes.length === 0 || others.length === 0) return findings
   const what = `--strict differs: on at ${strictOnes.join(', ')}; off at ${others.join(', ')}`
   return [...findings, { kind: 'wrong', what, next: 'restart the servers in the same mode' }]

@@ -11,6 +11,7 @@ import {
 import { historyFindings, lossFindings } from './loss-findings.js'
 import { machineFindings, type Finding } from './machine-findings.js'
 import { quotaFindings } from './quota-findings.js'
+import { spareFindings } from './spare-findings.js'
 
 /** Greater wall-clock skew visibly affects timestamps, logs and retention. */
 const mostSkewMs = 1_000
@@ -33,6 +34,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
   findings.push(
     ...lostFindings({ servers, silent }),
     ...strictFindings(servers),
+    ...spareFindings(servers),
     ...settingFindings(servers),
     ...stalledDiskFindings(servers),
     ...uncomparedFindings(servers),

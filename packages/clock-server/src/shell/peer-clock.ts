@@ -64,7 +64,9 @@ export class PeerClock implements ClockEngine {
     const timeoutMs = Math.ceil(leaseMs / 2)
     const gateway = new EtcdGateway(options.credentials)
     this.#etcd = etcdLease({ endpoints, gateway, key, timeoutMs })
-    this.records = etcdRecords({ endpoints, gateway, key: `${key}/cluster`, timeoutMs })
+    this.records = etcdRecords({ endpoints, gateway, key: `${key}/cluster`, timeoutMs }, (info) =>
+      options.log.warn(info),
+    )
   }
 
   start(): void {
@@ -73,7 +75,9 @@ export class PeerClock implements ClockEngine {
     if (credentials.user !== undefined && endpoints.some(isUnencrypted))
       log.warn('the etcd password crosses the network unencrypted: use https:// addresses in --peers')
     this.#endLookupWarnings = hostNames.onSlow((warning) => log.warn(warning))
-    void hostNames.prepare(endpoints.filter((each) => URL.canParse(each)).map((each) => new URL(each).hostname))
+    void hostNames.prepare(
+      endpoints.filter((each) => URL.canParse(each)).map((each) => new URL(each).hostname),
+    )
     this.#driver.handle({ type: 'start' })
     this.#probes = setInterval(() => this.#probeLeader(), this.#options.leaseMs)
   }

@@ -7,6 +7,7 @@ import {
   appliesTo,
   recordProofText,
   type ClusterRecord,
+  type EtcdMembers,
   type RecordRequest,
   type RecordResult,
   type RecordWrite,
@@ -25,6 +26,8 @@ export interface RecordStore {
   write(ifRevision: number, record: ClusterRecord): Promise<StoredRecord>
   /** Rejects if a write would fail, as in a store that is full. It changes nothing. */
   checkWritable(): Promise<void>
+  /** The latest count of etcd's members, if that is the store. */
+  etcdMembers?(): EtcdMembers | undefined
 }
 
 export interface RecordClient {
@@ -92,11 +95,13 @@ export class RecordKeeper {
           // The answer to a read also reports if the store is unwritable, which tells the server that a failover would
           // fail.
           const info = write === undefined ? await (whyReadOnly ??= this.#whyReadOnly()) : undefined
+          const etcd = write === undefined ? this.store.etcdMembers?.() : undefined
           client.answer({
             type: 'RECORD_RESULT',
             nonce,
             record: stored.record,
             ...(info !== undefined && { info }),
+            ...(etcd !== undefined && { etcd }),
           })
           answered++
         }

@@ -1,6 +1,6 @@
 /** Prometheus figures, read from the server on request. Nothing is counted per message for their sake. */
 import type { GroupReport, ServerStatus } from '@jwp/protocol'
-import { lossCauses } from '@jwp/protocol/internal'
+import { lossCauses, sparesOf } from '@jwp/protocol/internal'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
 import type { RefusalCounts } from './refusal-log.js'
@@ -50,6 +50,12 @@ export function serverMetrics(read: () => Snapshot, countLag: CountLag): Metrics
     counter: (name, help, read) => registry.counter(name, help, () => read(now)),
   }
   describeTree(figures)
+  registry.gauges(
+    'jwp_strict_spares',
+    'At a committing root: how many members, clocks and etcd members can fail before commits depend on a repair',
+    'part',
+    () => sparesAt(now.status),
+  )
   // Events, by their names in the log.
   registry.counters(
     'jwp_events_total',
@@ -110,6 +116,12 @@ function describeQuotas(registry: MetricsRegistry, status: () => ServerStatus): 
     'quota',
     byName('refusals'),
   )
+}
+
+function sparesAt({ role, strict }: ServerStatus): Map<string, number> {
+  if (role !== 'root' || strict?.service !== 'on') return new Map()
+  const spares = Object.entries({ ...sparesOf(strict) })
+  return new Map(spares.flatMap(([part, count]) => (count === undefined ? [] : [[part, count]])))
 }
 
 function describeTree({ gauge }: Figures): void {

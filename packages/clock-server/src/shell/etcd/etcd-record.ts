@@ -49,8 +49,17 @@ interface TxnAnswer {
   readonly responses?: readonly { readonly response_range?: RangeAnswer }[]
 }
 
+interface TimeLimit {
+  readonly signal: AbortSignal
+  readonly timeoutMs: number
+}
+
+const limitOf = (timeoutMs: number): TimeLimit => ({ signal: AbortSignal.timeout(timeoutMs), timeoutMs })
+
 /** How long a read waits for one member before it asks all others. */
 const headStartMs = 100
+/** A probe is not urgent, and must not mistake a busy member for a dead one. */
+const probeTimeoutMs = 2_000
 
 export class EtcdRecord<Value> {
   readonly #options: EtcdRecordOptions<Value>
@@ -72,9 +81,9 @@ export class EtcdRecord<Value> {
    */
   async read(): Promise<EtcdView<Value>> {
     const { endpoints, timeoutMs } = this.#options
-    const signal = AbortSignal.timeout(timeoutMs)
+    const limit = limitOf(timeoutMs)
     const inUse = this.#endpointIndex
-    const first = this.#readAt(inUse, signal)
+    const first = this.#readAt(inUse, limit)
     const othersDue = new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, Math.min(headStartMs, timeoutMs / 2))
       first.then(
@@ -84,7 +93,7 @@ export class EtcdRecord<Value> {
     })
     const others = [...endpoints.keys()]
       .filter((index) => index !== inUse)
-      .map((index) => othersDue.then(() => this.#readAt(index, signal)))
+      .map((index) => othersDue.then(() => this.#readAt(index, limit)))
     const { index, range } = await Promise.any([first, ...others]).catch((error: AggregateError) => {
       throw error.errors[0]
     })
@@ -127,6 +136,14 @@ export class EtcdRecord<Value> {
     })
   }
 
+  /** Resolves with why this member cannot serve a read, or with undefined if it can. */
+  probe(index: number): Promise<string | undefined> {
+    return this.#readAt(index, limitOf(probeTimeoutMs)).then(
+      () => undefined,
+      (error: EtcdError) => error.message,
+    )
+  }
+
   #viewOf(range: RangeAnswer | undefined): EtcdView<Value> {
     const [found] = range?.kvs ?? []
     if (found === undefined) return { revision: 0, record: undefined }
@@ -143,8 +160,8 @@ export class EtcdRecord<Value> {
     }
   }
 
-  async #readAt(index: number, signal: AbortSignal): Promise<{ index: number; range: RangeAnswer }> {
-    const read = (): Promise<unknown> => this.#call(index, 'range', { key: this.#key }, signal)
+  async #readAt(index: number, limit: TimeLimit): Promise<{ index: number; range: RangeAnswer }> {
+    const read = (): Promise<unknown> => this.#call(index, 'range', { key: this.#key }, limit)
     // etcd fails the reads that have waited for an election as soon as it ends, which is when they would succeed.
     const range = await read().catch((error: EtcdError) => {
       if (!error.message.includes('leader changed')) throw error
@@ -156,7 +173,7 @@ export class EtcdRecord<Value> {
   async #transact(body: object): Promise<unknown> {
     const { endpoints, timeoutMs } = this.#options
     try {
-      return await this.#call(this.#endpointIndex, 'txn', body, AbortSignal.timeout(timeoutMs))
+      return await this.#call(this.#endpointIndex, 'txn', body, limitOf(timeoutMs))
     } catch (error) {
       // The next call goes to the next member.
       this.#endpointIndex = (this.#endpointIndex + 1) % endpoints.length
@@ -164,8 +181,13 @@ export class EtcdRecord<Value> {
     }
   }
 
-  async #call(index: number, what: 'range' | 'txn', body: object, signal: AbortSignal): Promise<unknown> {
-    const { endpoints, gateway, key, timeoutMs } = this.#options
+  async #call(
+    index: number,
+    what: 'range' | 'txn',
+    body: object,
+    { signal, timeoutMs }: TimeLimit,
+  ): Promise<unknown> {
+    const { endpoints, gateway, key } = this.#options
     const endpoint = endpoints[index]!
     try {
       const { status, body: text } = await gateway.post(endpoint, `/v3/kv/${what}`, body, signal)

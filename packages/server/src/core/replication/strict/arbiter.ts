@@ -15,6 +15,7 @@ import { isSameClock } from '../log/clock-choice.js'
 import { ClockTimeout } from '../log/clock-timeout.js'
 import type { LogParts } from '../log/parts.js'
 import type { StrictState } from '../storage/store-change.js'
+import { ClockSurvey } from './clock-survey.js'
 import { RecordRequest, type RecordClock, type RecordRequestNeeds } from './record-request.js'
 
 export interface RecordAnswer extends Omit<RecordResult, 'type'> {
@@ -49,6 +50,7 @@ export class Arbiter {
   trouble: string | undefined
   /** The clock service last answered with an older version of the cluster's state than this server had already seen. */
   isRolledBack = false
+  readonly survey: ClockSurvey
   #request: RecordRequest | undefined
   #nextNonce = 1
   #endedMs = -Infinity
@@ -58,7 +60,9 @@ export class Arbiter {
   readonly #requestNeeds: RecordRequestNeeds
 
   constructor(private readonly needs: ArbiterNeeds) {
-    this.#requestNeeds = { ...needs, nextNonce: () => this.#nextNonce++ }
+    const nextNonce = (): number => this.#nextNonce++
+    this.#requestNeeds = { ...needs, nextNonce }
+    this.survey = new ClockSurvey({ ...needs, nextNonce })
   }
 
   get state(): StrictState {
@@ -109,9 +113,10 @@ export class Arbiter {
     this.#notBeforeMs = 0
   }
 
-  answered({ nonce, record, info }: RecordAnswer): void {
+  answered({ nonce, record, info, etcd }: RecordAnswer): void {
     const { role } = this.needs
     const request = this.#request
+    this.survey.answered({ nonce, info })
     const clock = request?.answered(nonce, info)
     if (request === undefined || clock === undefined) this.#endIfFailed()
     else {
@@ -121,6 +126,7 @@ export class Arbiter {
       this.shown = { record }
       this.isRolledBack = record?.cluster === this.#hashedKey && isOlder(record, request.known)
       if (this.isRolledBack) return this.#fence(record!)
+      if (role.isRoot && request.write === undefined) this.survey.begin(clock.address, etcd)
     }
     // A server with a parent gets the cluster record from that parent. Any other adopts the clock's, even if the
     // request has already timed out.

@@ -73,7 +73,9 @@ export class StrictMode implements TreeListener {
     const { record, state } = this.arbiter
     const members = record?.members.map(serverNameOf) ?? []
     const { service } = this.availability
-    return { minInSync: this.needs.minInSync, term: state.term, members, service, trouble: this.#trouble }
+    const { minInSync, role } = this.needs
+    const survey = role.isRoot ? this.arbiter.survey.status : {}
+    return { minInSync, term: state.term, members, service, trouble: this.#trouble, ...survey }
   }
 
   get #trouble(): string | undefined {
@@ -127,6 +129,7 @@ export class StrictMode implements TreeListener {
   }
 
   becameRoot(): void {
+    this.arbiter.survey.reset()
     this.members.becameRoot()
     this.takeover.becameRoot()
     this.blockedRoot.reset()
