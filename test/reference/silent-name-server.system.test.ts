@@ -74,7 +74,7 @@ for (const strict of [false, true])
     t.is(foundings.length, 1)
 
     t.regex(await deployment.publishAt(others[0]!), slowLookup)
-    const tree = ['jwp', 'tree', '-rh', others[0]!.name, '--tls-ca', caFile]
+    const tree = ['jwp', 'tree', `${others[0]!.name}:3781`, '--tls-ca', caFile]
     const drawn = await site.client.run(tree, { JWP_OPERATOR_TOKEN: site.credentials.operatorToken })
     t.true(others.every(({ name }) => drawn.includes(name)))
     t.true(others.some((host) => slowLookup.test(deployment.server(host).printed)))

@@ -22,7 +22,7 @@ test.after.always(() => site.stop())
 
 /** The findings, without those about the machine that runs the test. */
 async function findings(): Promise<string[]> {
-  const command = 'jwp doctor --json -rh alpha --tls-ca /etc/jwp/ca.crt || true'
+  const command = 'jwp doctor --json alpha:3781 --tls-ca /etc/jwp/ca.crt || true'
   const report = JSON.parse(await site.alpha.shell(command)) as { findings: { what: string }[] }
   return report.findings.map(({ what }) => what).filter((what) => !/open files|stalled for/.test(what))
 }

@@ -28,7 +28,7 @@ export type Resolution = readonly LookupAddress[] | Error
 export interface HostNamesNeeds {
   readonly lookUp: (host: string, done: (resolution: Resolution) => void) => void
   readonly nowMs: () => number
-  /** @returns a function that cancels the call */
+  /** Calls back after any answer that has arrived by then. @returns a function that cancels the call */
   readonly after: (ms: number, call: () => void) => () => void
 }
 
@@ -106,13 +106,16 @@ export class HostNames {
   #lookUp(host: string, name: Name): NonNullable<Name['lookup']> {
     const startedMs = this.needs.nowMs()
     const waiting = new Set<(resolution: Resolution) => void>()
+    // The elapsed time alone would blame the name server for a stall of this process.
+    let isSlow = false
+    const cancel = this.needs.after(slowLookupMs, () => (isSlow = true))
     this.needs.lookUp(host, (resolution) => {
+      cancel()
       name.lookup = undefined
       if (!(resolution instanceof Error)) name.addresses = resolution
       // A name that no longer exists may have left its address to another host.
       else if ((resolution as NodeJS.ErrnoException).code === 'ENOTFOUND') name.addresses = undefined
-      const tookMs = this.needs.nowMs() - startedMs
-      if (tookMs >= slowLookupMs) this.#wasSlow(host, name, tookMs)
+      if (isSlow) this.#wasSlow(host, name, this.needs.nowMs() - startedMs)
       for (const found of [...waiting]) found(name.addresses ?? resolution)
     })
     return { startedMs, waiting }
@@ -133,7 +136,11 @@ export const hostNames: HostNames = new HostNames({
   lookUp: (host, done) => lookup(host, { all: true }, (error, addresses) => done(error ?? addresses)),
   nowMs: () => performance.now(),
   after: (ms, call) => {
-    const timer = setTimeout(call, ms)
-    return () => clearTimeout(timer)
+    let immediate: NodeJS.Immediate | undefined
+    const timer = setTimeout(() => (immediate = setImmediate(call)), ms)
+    return () => {
+      clearTimeout(timer)
+      clearImmediate(immediate)
+    }
   },
 })

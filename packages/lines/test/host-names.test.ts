@@ -106,3 +106,11 @@ test('the last address outlasts a failure of the name servers, but not the remov
   })
   t.deepEqual(found, ['10.0.0.1', 'ENOTFOUND', 'EAI_AGAIN'])
 })
+
+test('an answer that has waited for a stalled process is not reported as slow', (t) => {
+  const fixture = new Fixture()
+  fixture.resolve()
+  fixture.nowMs += 3_000
+  fixture.answer('10.0.0.1')
+  t.deepEqual(fixture.warnings, [])
+})
