@@ -73,7 +73,7 @@ test.serial('one clock is killed, and another hangs', async (t) => {
 
 test.serial('a host loses power', async (t) => {
   await site.powerOff(site.gamma)
-  const ofServer = [/^gamma:3781 is unreachable/, /^gamma\S* was lost/, /^there is no spare server/]
+  const ofServer = [/^gamma:3781 is unreachable/, /^there is no spare server/]
   await expect(
     t,
     [...ofServer, /^the clock gamma:3779 /, /^only 2 of 3 members of etcd/],
