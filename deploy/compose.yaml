@@ -1,5 +1,5 @@
-# A clock and three servers: docker compose -f deploy/compose.yaml up
-# Then: npx jwp client -rp 3781. See docs/operate/deployment.md.
+# A trial on one machine, in the default mode and without TLS: docker compose -f deploy/compose.yaml up
+# Then: npx jwp client -rp 3781. For production, see docs/operate/deployment.md.
 x-server: &server
   image: jwp
   # "on-failure" would not start a container after a reboot.

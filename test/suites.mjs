@@ -47,7 +47,16 @@ export const suites = {
       '/usr/lib/python3/dist-packages/paho/mqtt': 'python3-paho-mqtt',
       'redis-server': 'redis-server',
       script: 'bsdutils',
+      ssh: 'openssh-client',
+      sshd: 'openssh-server',
+      sudo: 'sudo',
       'systemd-analyze': 'systemd',
+    },
+    /** The same for conda-forge. */
+    condaPrograms: {
+      'docker-compose': 'docker-compose',
+      'kube-apiserver': 'kubernetes-server',
+      kubectl: 'kubernetes-client',
     },
   },
   /** The tests that depend on Node's sockets, HTTP server and system calls. `.ci/full` repeats them on Node 24 and 26. */
@@ -75,10 +84,15 @@ function isInstalled(program) {
 }
 
 /** An error message that names the install command; undefined if nothing is missing. */
-export function missingPrograms({ programs }) {
-  const missing = Object.entries(programs).filter(([program]) => !isInstalled(program))
-  if (missing.length === 0) return undefined
-  const names = missing.map(([program]) => program).join(', ')
-  const packages = missing.map(([, debianPackage]) => debianPackage).join(' ')
-  return `this suite needs ${names}. On Debian or Ubuntu: sudo apt-get install ${packages}`
+export function missingPrograms({ programs, condaPrograms = {} }) {
+  const advice = [
+    [programs, 'On Debian or Ubuntu: sudo apt-get install'],
+    [condaPrograms, 'Put DIR/bin on the PATH after: micromamba create -p DIR -c conda-forge'],
+  ].flatMap(([list, command]) => {
+    const missing = Object.entries(list).filter(([program]) => !isInstalled(program))
+    if (missing.length === 0) return []
+    const names = missing.map(([program]) => program).join(', ')
+    return `this suite needs ${names}. ${command} ${missing.map(([, itsPackage]) => itsPackage).join(' ')}`
+  })
+  return advice.length === 0 ? undefined : advice.join('\n')
 }

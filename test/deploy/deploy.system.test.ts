@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
-import { parse, parseAllDocuments } from 'yaml'
+import { parse } from 'yaml'
 import { ask } from '../support/ask-http.js'
 import { RealCluster } from '../support/real-cluster.js'
 
@@ -34,7 +34,12 @@ test('the dashboard and alerts query only metrics that exist', async (t) => {
 })
 
 test('commands in units, container files and the deployment guide use only existing flags', (t) => {
-  const files = ['deploy/compose.yaml', 'deploy/kubernetes.yaml', 'docs/operate/deployment.md']
+  const files = [
+    'deploy/compose.yaml',
+    'deploy/init/compose.yaml',
+    'deploy/init/kubernetes.yaml',
+    'docs/operate/deployment.md',
+  ]
   const units = ['deploy/systemd/jwp-clock.service', 'deploy/systemd/jwp-server.service']
   for (const file of [...files, ...units]) {
     const lines = read(file)
@@ -61,7 +66,7 @@ function helpOf(command: string): string {
 test('systemd-analyze accepts the units', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'jwp-units-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
-  for (const name of ['jwp-clock.service', 'jwp-server.service']) {
+  for (const name of ['jwp-clock.service', 'jwp-etcd.service', 'jwp-server.service']) {
     const file = join(folder, name)
     // Point the unit at this checkout's executable.
     writeFileSync(file, read(`deploy/systemd/${name}`).replace('/usr/local/bin/jwp', jwp))
@@ -77,29 +82,6 @@ test('systemd-analyze accepts the units', (t) => {
       '',
     )
     t.is(status, 0, stderr)
-  }
-})
-
-interface Manifest {
-  readonly kind: string
-  readonly metadata: { readonly name: string }
-  readonly spec: {
-    readonly selector: Readonly<Record<string, unknown>>
-    readonly serviceName?: string
-    readonly template?: { readonly metadata: { readonly labels: object } }
-  }
-}
-
-test('each Kubernetes service selects the pods of its StatefulSet', (t) => {
-  const manifests = parseAllDocuments(read('deploy/kubernetes.yaml')).map((each) => each.toJS() as Manifest)
-  const sets = manifests.filter(({ kind }) => kind === 'StatefulSet')
-  t.is(sets.length, 2)
-  for (const { metadata, spec } of sets) {
-    t.deepEqual(spec.selector['matchLabels'], spec.template!.metadata.labels)
-    const service = manifests.find(
-      ({ kind, metadata }) => kind === 'Service' && metadata.name === spec.serviceName,
-    )
-    t.deepEqual(service?.spec.selector, spec.template!.metadata.labels, metadata.name)
   }
 })
 
@@ -134,23 +116,17 @@ test('the image uses one of the newer versions of Node that .ci/full tests', (t)
   t.true(tested.includes(used[0]!), used[0])
 })
 
-test('the configuration files pass jwp config check without a warning', (t) => {
-  const files = {
-    'systemd/server.yaml': 'server',
-    'systemd/clock.yaml': 'clock',
-    'compose-server.yaml': 'server',
-  }
-  for (const [file, service] of Object.entries(files)) {
-    const { status, stderr } = spawnSync(
-      process.execPath,
-      [jwp, 'config', 'check', service, join(root, 'deploy', file)],
-      {
-        encoding: 'utf8',
-        env: { ...process.env, JWP_SECRET: 'secret' },
-      },
-    )
-    t.deepEqual([status, stderr], [0, ''], file)
-  }
+test("the Compose trial's configuration passes jwp config check without a warning", (t) => {
+  const [file, service] = ['compose-server.yaml', 'server']
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    [jwp, 'config', 'check', service, join(root, 'deploy', file)],
+    {
+      encoding: 'utf8',
+      env: { ...process.env, JWP_SECRET: 'secret' },
+    },
+  )
+  t.deepEqual([status, stderr], [0, ''], file)
 })
 
 test('the health checks of the containers pass only once their program is ready', async (t) => {
@@ -186,7 +162,7 @@ test('the systemd units of the clock and the server read extra flags from an env
 
 test('the deployment files agree with the guide on tokens, images and the Prometheus job', (t) => {
   t.regex(read('deploy/compose.yaml'), /^ +JWP_HTTP_TOKEN:/m)
-  t.notRegex(read('deploy/kubernetes.yaml'), /image: jwp\n(?! +imagePullPolicy: IfNotPresent)/)
+  t.notRegex(read('deploy/init/kubernetes.yaml'), /image: jwp\n(?! +imagePullPolicy: IfNotPresent)/)
   const [, job] = /job_name: (\w+)/.exec(read('docs/operate/deployment.md'))!
   t.true(read('deploy/monitoring/alerts.yaml').includes(`up{job="${job}"} == 0`))
 })

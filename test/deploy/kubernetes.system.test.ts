@@ -1,209 +1,209 @@
-/**
- * deploy/kubernetes.yaml: its settings, and its servers' command, run in namespaces of the test's own with /etc/hosts as
- * the cluster's DNS.
- */
+/** `jwp init --for kubernetes`: a real API server validates the objects, and the pods' commands run in namespaces. */
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { request } from 'node:http'
-import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { freePort } from '@jwp/transport'
-import test from 'ava'
-import { parseAllDocuments } from 'yaml'
-import { until } from '../support/chat-history.js'
-import { RealCluster } from '../support/real-cluster.js'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { startKubernetesApi } from '../support/containers/kubernetes-api.js'
+import { Pods, type StatefulSet } from '../support/containers/pods.js'
+import { guideSteps } from '../support/deployment-guide.js'
+import { jwpScript } from '../support/reference/paths.js'
+import { Site } from '../support/reference/site.js'
+import { releasedFile } from '../support/releases.js'
 
-interface Container {
-  readonly command: readonly string[]
-  readonly env: readonly { readonly name: string; readonly value?: string }[]
-  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[]
-  readonly resources: Record<'limits' | 'requests', Readonly<Record<string, string>>>
-  readonly livenessProbe: { readonly httpGet: { readonly path: string } }
-  readonly readinessProbe: { readonly httpGet: { readonly path: string } }
-}
+const dnsCacheMs = 30_000
 
-interface Manifest {
-  readonly kind: string
-  readonly metadata: { readonly name: string }
-  readonly data: Readonly<Record<string, string>>
-  readonly spec: {
-    readonly template: {
-      readonly spec: {
-        readonly containers: readonly Container[]
-        readonly volumes: readonly {
-          readonly name: string
-          readonly secret?: { readonly defaultMode?: number }
-        }[]
-      }
-    }
-    readonly volumeClaimTemplates: readonly {
-      readonly spec: { readonly resources: { readonly requests: { readonly storage: string } } }
-    }[]
+async function startApi(t: ExecutionContext, namespace: string) {
+  t.timeout(900_000)
+  const site = new Site()
+  t.teardown(async () => {
+    if (!t.passed) t.log(site.logs())
+    await site.stop()
+  })
+  await site.start()
+  await startKubernetesApi(site.client)
+  const run = (line: string): Promise<string> => site.client.shell(line)
+  const follow = async (heading: string): Promise<void> => {
+    for (const { command } of guideSteps(heading)) await run(command)
   }
-}
-
-const root = new URL('../../../', import.meta.url)
-const jwp = fileURLToPath(new URL('packages/cli/bin/jwp.js', root))
-const manifests = parseAllDocuments(readFileSync(new URL('deploy/kubernetes.yaml', root), 'utf8')).map(
-  (each) => each.toJS() as Manifest,
-)
-const specOf = (kind: string, name: string): Manifest['spec'] =>
-  manifests.find((each) => each.kind === kind && each.metadata.name === name)!.spec
-const server = specOf('StatefulSet', 'jwp').template.spec.containers[0]!
-const canMount = spawnSync('unshare', ['-rm', 'mount', '--bind', '/etc/hosts', '/etc/hosts']).status === 0
-const withMount = canMount ? test : test.skip
-
-test('all pods pass the Pod Security level restricted, and their heaps fit their memory', (t) => {
-  for (const { spec } of manifests.filter(({ kind }) => kind === 'StatefulSet')) {
-    const pod = spec.template.spec
-    t.like(pod, { securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } } })
-    t.notRegex(
-      JSON.stringify(pod),
-      /"(host(Network|PID|IPC|Path|Port)|privileged|add|sysctls|initContainers)"/,
+  const pods = new Pods(site, namespace)
+  /** Reaches a pod under the client Service's name. */
+  const curl = (pod: string, path: string, flags = ''): Promise<string> => {
+    const name = `jwp-client.${namespace}:3781`
+    return run(
+      `curl -fsS --max-time 10 --cacert prod/ca.crt --resolve ${name}:${pods.addressOf(pod)} ${flags} 'https://${name}${path}'`,
     )
-    for (const volume of pod.volumes)
-      t.regex(Object.keys(volume).join(), /^name,(emptyDir|configMap|secret)$/)
-    for (const container of pod.containers) {
-      t.like(container, {
-        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
-      })
-      const [, amount, unit] = /^(\d+)(Mi|Gi)$/.exec(container.resources.limits['memory']!)!
-      const options = container.env.find(({ name }) => name === 'NODE_OPTIONS')!.value!
-      t.true(
-        2 * Number(/--max-old-space-size=(\d+)/.exec(options)![1]) <=
-          Number(amount) * (unit === 'Gi' ? 1_024 : 1),
-      )
-    }
   }
-})
+  const operate = (line: string): Promise<string> =>
+    site.host('jwp-0').run(['sh', '-c', `jwp ${line} --context prod`], { HOME: site.client.folder })
+  return { site, run, follow, pods, curl, operate }
+}
 
-test('clients reach only ready pods, which are spread out and evicted one at a time', (t) => {
-  const labels = { app: 'jwp' }
-  t.like(specOf('Service', 'jwp-client'), {
-    selector: labels,
-    clusterIP: undefined,
-    publishNotReadyAddresses: undefined,
-  })
-  t.like(specOf('PodDisruptionBudget', 'jwp'), { maxUnavailable: 1, selector: { matchLabels: labels } })
-  const podAffinityTerm = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: labels } }
-  t.like(specOf('StatefulSet', 'jwp').template.spec, {
-    affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ podAffinityTerm }] } },
-  })
-})
-
-test("a server's volume has room for the default limits", (t) => {
-  const help = spawnSync(process.execPath, [jwp, 'server', '--help'], { encoding: 'utf8' }).stdout
-  const bytesOf = (text: string): number => {
-    const [, amount, unit] = /(\d+)([MG])i/.exec(text)!
-    return Number(amount) * 2 ** (unit === 'G' ? 30 : 20)
+test('the API server accepts every layout at the Pod Security level restricted, and the enlargement of its volumes', async (t) => {
+  const { run, follow, pods } = await startApi(t, 'jwp')
+  await follow('Kubernetes')
+  const variants = ['', '--name jwp.example --hosts a,b,c,d', '--hosts a', '--no-strict']
+  for (const [k, flags] of variants.entries()) {
+    await run(`
+      kubectl create namespace n${k}
+      kubectl label namespace n${k} pod-security.kubernetes.io/warn=restricted
+      jwp init n${k} --for kubernetes --namespace n${k} ${flags}
+      kubectl apply -k n${k}/kubernetes --warnings-as-errors`)
+    t.is(
+      (await run(`kubectl -n n${k} get services`)).includes('LoadBalancer'),
+      flags.includes('--name'),
+      flags,
+    )
   }
+
+  await pods.refresh()
+  const { items } = JSON.parse(await run('kubectl -n jwp get services,pdb -o json')) as {
+    items: { kind: string; metadata: { name: string }; spec: object }[]
+  }
+  const specOf = (kind: string, name: string) =>
+    items.find((each) => each.kind === kind && each.metadata.name === name)!.spec
+  t.like(specOf('Service', 'jwp-client'), { selector: { app: 'jwp' }, publishNotReadyAddresses: undefined })
+  t.is(pods.sets.length, 2)
+  for (const { metadata, spec } of pods.sets) {
+    const { labels } = spec.template.metadata
+    t.like(specOf('Service', spec.serviceName), {
+      selector: labels,
+      clusterIP: 'None',
+      publishNotReadyAddresses: true,
+    })
+    t.like(specOf('PodDisruptionBudget', metadata.name), {
+      maxUnavailable: 1,
+      selector: { matchLabels: labels },
+    })
+    const podAffinityTerm = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: labels } }
+    t.like(spec.template.spec, {
+      affinity: {
+        podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ podAffinityTerm }] },
+      },
+    })
+    const [main] = spec.template.spec.containers
+    t.like(main, { image: 'example/jwp:1', imagePullPolicy: 'IfNotPresent' })
+    const heap = /--max-old-space-size=(\d+)/.exec(JSON.stringify(main!.env))![1]!
+    t.true(2 * bytesOf(`${heap}Mi`) <= bytesOf(main!.resources.limits.memory))
+  }
+
+  const help = spawnSync(process.execPath, [jwpScript, 'server', '--help'], { encoding: 'utf8' }).stdout
   const defaultOf = (flag: string): number => bytesOf(help.split(`${flag}=`)[1]!.split('(default:')[1]!)
   const needed =
     defaultOf('--history-bytes') + 2 * defaultOf('--retention-bytes') + defaultOf('--history-min-free')
-  const { storage } = specOf('StatefulSet', 'jwp').volumeClaimTemplates[0]!.spec.resources.requests
+  const claim = pods.sets.find(({ metadata }) => metadata.name === 'jwp')!.spec.volumeClaimTemplates[0]!.spec
   // The file system takes a few per cent.
-  t.true(0.95 * bytesOf(storage) >= needed, `${storage} for ${needed} bytes`)
-})
+  t.true(0.95 * bytesOf(claim.resources.requests.storage) >= needed)
 
-test("a server accepts a token from the Secret's volume, which every pod mounts with the same mode", async (t) => {
-  const modes = ['jwp', 'jwp-clock'].map((name) => {
-    const pod = specOf('StatefulSet', name).template.spec
-    const volume = pod.volumes.find(({ secret }) => secret !== undefined)!
-    t.like(pod, { securityContext: { fsGroup: 1000 } })
-    t.like(
-      pod.containers[0]!.volumeMounts.find(({ name }) => name === volume.name),
-      { mountPath: '/etc/jwp-secret' },
-    )
-    return volume.secret!.defaultMode ?? 0o644
+  // What the controllers and a storage driver would do.
+  const create = (object: object) => run(`echo '${JSON.stringify(object)}' | kubectl -n jwp create -f -`)
+  await create({
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'StorageClass',
+    metadata: { name: 'disk' },
+    provisioner: 'none',
+    allowVolumeExpansion: true,
   })
-  t.deepEqual(modes, [0o440, 0o440])
-  // As the kubelet lays a volume out.
-  const cluster = new RealCluster(t)
-  const inVolume = (path: string): string => join(cluster.folder, path)
-  mkdirSync(inVolume('..data'))
-  writeFileSync(inVolume('..data/http-token'), 'the-token-in-the-secret')
-  chmodSync(inVolume('..data/http-token'), modes[0]!)
-  symlinkSync('..data/http-token', inVolume('http-token'))
-  await cluster.startServer('a', undefined, ['--http-token-file', inVolume('http-token')])
-  t.is((await cluster.status('a'))?.role, 'root')
+  for (const name of [0, 1, 2].map((k) => `data-jwp-${k}`)) {
+    await create({
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name },
+      spec: { ...claim, storageClassName: 'disk' },
+    })
+    await run(`kubectl -n jwp patch pvc ${name} --subresource status -p '{"status":{"phase":"Bound"}}'`)
+  }
+  await follow('Enlarging the volumes')
+  t.is(await run('kubectl -n jwp get pvc -o jsonpath={..requests.storage}'), '50Gi 50Gi 50Gi')
+  await run('jwp init prod --renew && kubectl apply -k prod/kubernetes')
 })
 
-withMount(
-  'pods are alive but not ready until all peers resolve, and an emptied first pod rejoins',
-  async (t) => {
-    const cluster = new RealCluster(t)
-    const [hosts, lookup, bin] = ['hosts', 'nsswitch.conf', 'bin'].map((name) =>
-      join(cluster.folder, name),
-    ) as [string, string, string]
-    const addressOf = (pod: number): string => `127.0.0.${2 + pod}`
-    const resolve = (...pods: number[]): void =>
-      writeFileSync(
-        hosts,
-        [
-          '127.0.0.1 localhost\n',
-          ...pods.map((pod) => `${addressOf(pod)} jwp-${pod}.jwp.default.svc\n`),
-        ].join(''),
-      )
-    writeFileSync(lookup, 'hosts: files\n')
-    mkdirSync(bin)
-    symlinkSync(jwp, join(bin, 'jwp'))
-    const port = await freePort()
-    const startPod = (pod: number) => {
-      const name = `jwp-${pod}`
-      const config = join(cluster.folder, `${name}.yaml`)
-      const { data } = manifests.find(({ kind }) => kind === 'ConfigMap')!
-      writeFileSync(config, data['server.yaml']!.replace('3781', String(port)).replace('/data', `./${name}`))
-      const own = server.command[2]!.replaceAll('3781', String(port)).replace('/etc/jwp/server.yaml', config)
-      const mounts = `mount --bind ${hosts} /etc/hosts; mount --bind ${lookup} /etc/nsswitch.conf;`
-      return cluster.startCommand(name, port, ['unshare', '-rm', 'sh', '-c', `${mounts} ${own}`], {
-        ...{
-          HOSTNAME: name,
-          NAMESPACE: 'default',
-          JWP_SECRET: 'secret',
-          PUBLIC_HOSTS: 'jwp.example',
-          JWP_FLAGS: `--bind ${addressOf(pod)}`,
-        },
-        PATH: `${bin}:${dirname(process.execPath)}:${process.env['PATH']}`,
-      })
-    }
-    /** The kubelet sends the pod's IP address as the Host header. */
-    const statusOf = (pod: number, path: string, host = '10.1.2.3'): Promise<number | undefined> =>
-      new Promise((done) => {
-        request({ host: addressOf(pod), port, path, headers: { host: `${host}:${port}` }, agent: false })
-          .on('response', (answer) => done(answer.resume().statusCode))
-          .on('error', () => done(undefined))
-          .end()
-      })
-    const ready = (pod: number) => statusOf(pod, server.readinessProbe.httpGet.path)
-    const untilReady = (pod: number) => until(`pod ${pod} is ready`, async () => (await ready(pod)) === 200)
+function bytesOf(text: string): number {
+  const [, amount, unit] = /(\d+)([MG])i/.exec(text)!
+  return Number(amount) * 2 ** (unit === 'G' ? 30 : 20)
+}
 
-    resolve(0, 1)
-    const first = startPod(0)
-    startPod(1)
-    await until('it reports the missing name', () =>
-      /waiting for the cluster: jwp-2\.jwp/.test(first.printed()),
+test('a rollout with stale DNS neither splits nor stops the cluster, and pods that lose their volumes are replaced', async (t) => {
+  const { run, follow, pods, curl, operate } = await startApi(t, 'jwp')
+  await follow('Kubernetes')
+  await pods.startAll()
+  await operate('users add lamp --new-secret password')
+  for (const may of ['publish', 'subscribe']) await operate(`access allow ${may} lamp --who users`)
+  await t.throwsAsync(curl('jwp-1', '/client.js', '-H Host:other.example'), { message: /403/ })
+
+  const ready = new Set(['jwp-0', 'jwp-1', 'jwp-2'])
+  const acknowledged: number[] = []
+  let attempts = 0
+  const publish = async (): Promise<void> => {
+    const n = ++attempts
+    await curl([...ready][n % ready.size]!, '/publish?topic=lamp', `-u lamp:password --json '{"n":${n}}'`)
+    acknowledged.push(n)
+  }
+  /** While DNS is stale, every step of the rollout must find a cluster that commits. */
+  const commits = () =>
+    eventually(
+      'a message is committed',
+      () =>
+        publish().then(
+          () => true,
+          () => false,
+        ),
+      20_000,
+      500,
     )
-    t.deepEqual([await ready(0), await statusOf(0, server.livenessProbe.httpGet.path)], [503, 200])
-    // Add a fourth replica, which is not in the peer list.
-    resolve(0, 1, 2, 3)
-    for (const pod of [2, 3]) startPod(pod)
-    for (const pod of [0, 1, 2, 3]) await untilReady(pod)
-    t.is(cluster.logs().match(/became root/g)?.length, 1)
-    for (const host of [
-      'jwp-client',
-      'jwp-client.default.svc.cluster.local',
-      'jwp.default',
-      'jwp.example',
-      'jwp-1.jwp.default.svc',
-    ])
-      t.is(await statusOf(1, '/client.js', host), 200, host)
-    t.is(await statusOf(1, '/client.js', 'other.example'), 403)
+  const replace = async (pod: string, withClaim = false): Promise<void> => {
+    ready.delete(pod)
+    await pods.delete(pod, { withClaim })
+    void sleep(dnsCacheMs).then(() => pods.announce(pod))
+    await pods.start(pod)
+    if (/^jwp-\d/.test(pod)) ready.add(pod)
+  }
+  const roll = async (set: StatefulSet): Promise<void> => {
+    for (const pod of pods.namesOf(set).reverse()) {
+      await replace(pod, pod.endsWith('-1'))
+      // The duration of the setting under test.
+      await sleep(1_000 * (set.spec.minReadySeconds ?? 0))
+    }
+  }
+  const secrets = (): string => JSON.stringify(pods.sets.map(({ spec }) => spec.template.spec.volumes))
+  const before = secrets()
+  await run('jwp init prod --renew && kubectl apply -k prod/kubernetes')
+  await pods.refresh()
+  t.not(secrets(), before)
+  const rollout = Promise.all(pods.sets.map(roll)).then(() => true)
+  while (!(await Promise.race([rollout, sleep(2_000, false)]))) await commits()
 
-    first.child.kill('SIGKILL')
-    await first.ended
-    rmSync(join(cluster.folder, 'jwp-0'), { recursive: true })
-    const emptied = startPod(0)
-    await untilReady(0)
-    t.notRegex(emptied.printed(), /became root/)
-  },
-)
+  const numbersAt = async (pod: string): Promise<number[]> => {
+    const page = await curl(pod, '/history?topic=lamp&limit=1000', '-u lamp:password')
+    return [...page.matchAll(/"n":(\d+)/g)].map(([, n]) => Number(n))
+  }
+  const [first, ...others] = await Promise.all([...ready].map(numbersAt))
+  t.deepEqual(others, [first, first])
+  t.deepEqual(
+    first!.filter((n) => acknowledged.includes(n)),
+    acknowledged,
+  )
+})
+
+test('a single server runs without etcd', async (t) => {
+  const { run, pods, operate } = await startApi(t, 'default')
+  await run('jwp init prod --for kubernetes --hosts one && kubectl apply -k prod/kubernetes')
+  await pods.startAll()
+  t.regex(await operate('users add lamp'), /lamp/)
+})
+
+test('a cluster from the released manifest runs this release, and is converted with its data', async (t) => {
+  const { site, run, follow, pods, operate } = await startApi(t, 'default')
+  const manifest = site.client.configure('released.yaml', releasedFile('806bf182', 'deploy/kubernetes.yaml'))
+  await run(`kubectl create secret generic jwp --from-literal=secret=old && kubectl apply -f ${manifest}`)
+  await pods.startAll()
+  await site.host('jwp-1').shell('jwp pub lamp on --retain -rp 3781')
+
+  await follow('In Kubernetes')
+  const stoppedAtMs = Date.now()
+  await Promise.all(pods.sets.flatMap((set) => pods.namesOf(set)).map((pod) => pods.delete(pod)))
+  await pods.startAll()
+  t.true(Date.now() - stoppedAtMs < 60_000, `down for ${Date.now() - stoppedAtMs} ms`)
+  await operate('users add lamp --new-secret password')
+  await operate('access allow subscribe lamp --who users')
+  t.regex(await operate('get lamp -u lamp -s password'), /\bon\b/)
+})

@@ -7,7 +7,7 @@ import { TestAuthority } from '#certificates'
 import { ask } from '../support/ask-http.js'
 import { blocksOf, readPage, stepsOf, untilPrinted, Walkthrough } from '../support/walkthrough.js'
 
-const [section = ''] = /^## Behind nginx$[^]*?(?=^## )/m.exec(readPage('docs/operate/deployment.md')) ?? []
+const [section = ''] = /^## Behind nginx$[^]*/m.exec(readPage('docs/operate/deployment.md')) ?? []
 const config = blocksOf(section, 'text')[0]![1]!
 /** The guide's YAML settings converted to flags, because `jwp up` takes no configuration file. */
 const flags = blocksOf(section, 'yaml')[0]![1]!

@@ -1,5 +1,5 @@
 /** Earlier versions of JWP, built from their commits. The first use needs the git history and npm's registry. */
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,6 +28,9 @@ export interface Build {
   /** The import URL of the release's client library. */
   readonly client: string
 }
+
+export const releasedFile = (commit: string, path: string): string =>
+  execFileSync('git', ['show', `${commit}:${path}`], { cwd: root, encoding: 'utf8' })
 
 /** Builds the commit unless it is cached. Several processes may ask at once: one builds, the others wait. */
 export async function buildOf(commit: string): Promise<Build> {

@@ -1,18 +1,21 @@
-/** A container whose process 1 is systemd, with the files of deploy/systemd installed as the deployment guide says. */
+/** A container whose process 1 is systemd, with the units of deploy/systemd, or as a machine that has none yet. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
+import type { Host } from '../reference/host.js'
 import { inCheckout } from '../reference/paths.js'
 import { Program } from '../reference/program.js'
 
 export const units = ['jwp-clock', 'jwp-server'] as const
-export type Unit = (typeof units)[number]
+export type Unit = (typeof units)[number] | 'jwp-etcd'
 
 /** The id of the group `jwp` in the container. */
 export const jwpGroup = 64_000
+
+const logged = [...units, 'jwp-etcd'] as const
 
 const env = { PATH: '/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin' }
 
@@ -21,30 +24,41 @@ export class SystemdMachine {
   #container: Program | undefined
   #pid = ''
 
-  constructor(t: ExecutionContext) {
+  /** @param host makes this a fresh machine with that host's name and network */
+  constructor(
+    t: ExecutionContext,
+    private readonly host?: Host,
+  ) {
     t.teardown(async () => {
-      if (!t.passed) {
-        const status = this.start('systemctl', 'status', ...units)
+      if (!t.passed && this.#container?.isGone === false) {
+        const status = this.start('systemctl', 'status', 'jwp-*')
         await status.ended
-        t.log(status.printed, ...units.map((unit) => this.log(unit)))
+        t.log(status.printed, ...logged.map((unit) => this.log(unit).slice(-4_000)))
       }
-      await this.#container?.output()
+      await this.halt()
       rmSync(this.#folder, { recursive: true })
     })
     for (const target of ['multi-user', 'sysinit', 'basic']) this.write(`units/${target}.target`, '[Unit]\n')
-    for (const unit of units) {
-      cpSync(inCheckout(`deploy/systemd/${unit}.service`), join(this.#folder, `units/${unit}.service`))
+    for (const unit of logged) {
       // The container has no journal.
       this.write(`${unit}.log`, '')
       this.override(unit, 'log', `StandardOutput=append:/run/test/${unit}.log`)
     }
+    if (host !== undefined) return
+    for (const unit of units)
+      cpSync(inCheckout(`deploy/systemd/${unit}.service`), join(this.#folder, `units/${unit}.service`))
     this.write('jwp/clock.yaml', 'data: /var/lib/jwp-clock\n')
     this.write('jwp/server.yaml', 'lp: 3781\nlh: alpha\nclock: alpha:3779\ndata: /var/lib/jwp-server\n')
   }
 
+  /** The path of what the container has as /run/test/NAME. */
+  pathOf(name: string): string {
+    return join(this.#folder, name)
+  }
+
   /** Writes a file; those in `jwp/` appear in /etc/jwp. @returns its path outside the container */
   write(name: string, content: string | Buffer, mode = 0o644): string {
-    const path = join(this.#folder, name)
+    const path = this.pathOf(name)
     mkdirSync(dirname(path), { recursive: true })
     writeFileSync(path, content, { mode })
     return path
@@ -60,6 +74,11 @@ export class SystemdMachine {
     if (process.getuid?.() !== 0) throw new Error('running systemd needs root on Linux')
     const folders = [this.#folder, inCheckout(''), dirname(dirname(process.execPath))]
     const command = ['unshare', '--mount', 'sh', inCheckout('test/support/systemd/boot.sh'), ...folders]
+    if (this.host !== undefined) {
+      this.write('hosts', readFileSync(join(this.host.folder, 'etc/hosts')))
+      command.unshift('nsenter', `--target=${this.host.pid}`, '--net')
+      command.push(this.host.name)
+    }
     const container = (this.#container = new Program('systemd', command, { env, detached: true }))
     await container.until('has booted', async () => {
       const [parent] = container.lines('container')
@@ -68,6 +87,11 @@ export class SystemdMachine {
       if (this.#pid === '' || readFileSync(`/proc/${this.#pid}/comm`, 'utf8') !== 'systemd\n') return false
       return (await this.start('systemctl', 'is-system-running').ended) === 0
     })
+  }
+
+  /** Kills all programs. The machine's files are lost. */
+  async halt(): Promise<void> {
+    await this.#container?.output()
   }
 
   /** Starts a program in the container, as root. */
