@@ -344,6 +344,7 @@ paths:
                 type: object
                 properties:
                   index: { type: integer }
+                  unreached: { type: array, items: { type: string }, description: As for other changes. }
                   hasFastHash: { type: boolean, description: Whether random passwords get the fast hash. }
                   room: { type: integer, description: How many more accounts the quota allows. }
                   users:
@@ -869,6 +870,12 @@ components:
       properties:
         index: { type: integer, description: The log index of the change. }
         count: { type: integer, description: How many things it removed or retried. }
+        unreached:
+          type: array
+          items: { type: string }
+          description: >-
+            The servers that have dropped out of the cluster, and so lack the change. Empty if their names are unknown.
+            Absent if there is none, and in strict mode.
     Page:
       type: object
       required: [total, unanswered]

@@ -15,6 +15,7 @@ export class DelayRelay {
   readonly #sockets = new Set<Socket>()
   readonly #waiting: (() => void)[] = []
   #isPartitioned = false
+  #spared: ReadonlySet<Socket> = new Set()
 
   private constructor(port: number, targetPort: number, oneWayMs: number) {
     this.port = port
@@ -42,8 +43,9 @@ export class DelayRelay {
     return relay
   }
 
-  /** Starts a partition: no data passes, and neither end is notified. */
-  partition(): void {
+  /** Starts a partition: no data passes, and neither end is notified. It may spare the open connections. */
+  partition({ sparesOpen = false } = {}): void {
+    this.#spared = new Set(sparesOpen ? this.#sockets : [])
     this.#isPartitioned = true
   }
 
@@ -66,20 +68,20 @@ export class DelayRelay {
     this.#sockets.add(from)
     from.on('error', () => undefined)
     from.on('data', (chunk: Buffer) => {
-      this.#later(() => to.write(chunk))
+      this.#later(from, () => to.write(chunk))
     })
     from.once('end', () => {
-      this.#later(() => to.end())
+      this.#later(from, () => to.end())
     })
     from.once('close', (hadError) => {
       this.#sockets.delete(from)
-      if (hadError || !from.readableEnded) this.#later(() => to.destroy())
+      if (hadError || !from.readableEnded) this.#later(from, () => to.destroy())
     })
   }
 
-  #later(pass: () => void): void {
+  #later(from: Socket, pass: () => void): void {
     setTimeout(() => {
-      if (this.#isPartitioned) this.#waiting.push(pass)
+      if (this.#isPartitioned && !this.#spared.has(from)) this.#waiting.push(pass)
       else pass()
     }, this.#oneWayMs)
   }

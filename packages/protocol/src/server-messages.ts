@@ -69,6 +69,12 @@ export interface ServerLoad {
   readonly limit?: number
 }
 
+/** The log indexes of the last ban or deletion of a user, and of the last purge. 0: there is none. */
+interface Revoked {
+  readonly users: LogIndex
+  readonly messages: LogIndex
+}
+
 export type ServerMessage =
   | {
       /**
@@ -106,6 +112,8 @@ export type ServerMessage =
       readonly levels?: TreeLevels | undefined
       /** The origin of the sender's log; absent if the log is empty. */
       readonly origin?: Origin | undefined
+      /** Absent if the sender has applied no ban, deletion or purge. */
+      readonly revoked?: Revoked | undefined
       /** The sender's values of the options that must match on all servers. Absent in a dry run. */
       readonly settings?: readonly SharedSetting[] | undefined
       /** In all messages, `strict` is absent if the sender is not in strict mode. */
@@ -152,6 +160,8 @@ export type ServerMessage =
       readonly you: Address
       /** The root has accounts or ACLs; absent: unknown. */
       readonly hasRules?: boolean | undefined
+      /** Absent if the sender has applied no ban, deletion or purge that the child lacks. */
+      readonly revoked?: Revoked | undefined
       /** The time since the root's log was first created. */
       readonly age?: LogAge | undefined
       readonly strict?: Standing | undefined

@@ -165,6 +165,7 @@ const settings = maybe(settingsShape)
 const states = maybe(memberStatesShape)
 const strict = maybe(strictJoinShape)
 const standing = maybe(standingShape)
+const revoked = maybe(record({ users: count, messages: count }))
 const joinFields = {
   ...{ id, name, hostname: host, port, length: count, size: count, sinceMs: finite, root: flag },
   levels,
@@ -243,6 +244,7 @@ const checks: Checks = {
     base: count,
     dry: flag,
     insists: maybe(flag),
+    revoked,
     strict,
     settings,
     speaks: maybe(count),
@@ -262,6 +264,7 @@ const checks: Checks = {
     levels,
     you: address,
     hasRules: maybe(flag),
+    revoked,
     age: maybe(logAgeShape),
     strict: standing,
     settings,

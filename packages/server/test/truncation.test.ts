@@ -21,6 +21,7 @@ class Fixture extends ComponentFixture {
       ...{ log: this.log, queue: this.queue, outbox: this.outbox, commit: this.commit },
       promotedTerm: () => undefined,
       beforeUndo: () => undefined,
+      requeued: () => undefined,
       followers: { truncateTo: (end: number) => void this.calls.push(`log ends at ${end}`) },
       projections: {
         beforeTruncation: () => undefined,

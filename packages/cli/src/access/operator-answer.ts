@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
+import { printWarning } from '../terminal/print.js'
 import {
   askAsOperator,
   operatorTarget,
@@ -17,6 +18,7 @@ export class OperatorClient {
   readonly #options: TargetOptions
   readonly #hints: { readonly command: string; readonly advice?: string; readonly shortest?: string }
   #target: OperatorTarget | undefined
+  #hasWarned = false
 
   constructor(asked: TargetOptions, hints: { command: string; advice?: string; shortest?: string }) {
     this.#options = asked
@@ -31,7 +33,18 @@ export class OperatorClient {
   /** GET, or POST with a change. A committed change is answered with its log index. @throws CliFailure */
   async ask<Answer = { index: number }>(path: string, change?: object): Promise<Answer> {
     const { command, advice } = this.#hints
-    return operatorAnswer(await askAsOperator(this.place, path, change), command, advice) as Answer
+    const answer = operatorAnswer(await askAsOperator(this.place, path, change), command, advice)
+    if (Array.isArray(answer['unreached'])) this.#warnOfUnreached(answer['unreached'])
+    return answer as Answer
+  }
+
+  /** Warns once, since a command may make thousands of changes. */
+  #warnOfUnreached(names: readonly unknown[]): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    printWarning(
+      `the change has not reached ${names.join(', ') || 'every server'}: a server that is cut off serves its clients without it until it rejoins; see "jwp tree"`,
+    )
   }
 }
 

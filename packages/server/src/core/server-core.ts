@@ -106,6 +106,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return this.#components.users
   }
 
+  /** @internal For the answer to an operator's change: the servers that it has not reached, if any. */
+  get unreached(): readonly string[] | undefined {
+    return this.#components.unreachable.unreached
+  }
+
   /** @internal For `jwp users add --from`. */
   get accountAdditions(): Pick<AccountAdditions, 'hasFastHash' | 'room' | 'standingOf'> {
     return this.#components.accountAdditions

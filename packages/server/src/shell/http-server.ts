@@ -76,7 +76,7 @@ export class HttpServer {
     this.localToken = options.operatorToken === undefined ? operators.token : undefined
     this.#httpToken = options.httpToken
     this.#maxRate = options.maxRate
-    this.requests = new OperatorRequests(server.handle)
+    this.requests = new OperatorRequests(server.handle, () => server.core().unreached)
     this.traces = new TraceRoute(server.handle)
     this.cluster = new ClusterQueries({
       ...server,

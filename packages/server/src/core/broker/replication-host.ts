@@ -10,6 +10,7 @@ import { DurableMerge } from './presence/durable-merge.js'
 import { Conditions } from './retention/conditions.js'
 import { RetainedMerge } from './retention/retained-merge.js'
 import { roomResets } from './rooms/room-resets.js'
+import { MergeScreen } from './screening/merge-screen.js'
 import { Screening } from './screening/screening.js'
 import { BrokerTables } from './tables.js'
 import type { BrokerComponents } from './create-services.js'
@@ -18,17 +19,19 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
   const { accessChanges, balance, capacity, copier, drainTargets, loads, roomMembers, sweep, takeovers } =
     broker
   const screening = new Screening(broker)
+  const mergeScreen = new MergeScreen(broker)
   return {
     publishers: localPublishersOf(broker),
     tables: new BrokerTables({
       ...broker,
-      ...screening.guard({ accessChanges, retainedMerge: new RetainedMerge(broker) }),
+      ...screening.guard({ accessChanges, retainedMerge: new RetainedMerge({ ...broker, mergeScreen }) }),
     }),
     logMemory: broker.logMemory,
     conditions: broker.options.strict && new Conditions(broker),
     publisherQuota: broker.publisherOwners.pressure,
     expiredPublishers: broker.expiredPublishers,
     screening,
+    mergeScreen,
     historyWriter: broker.historyWriter,
     droppedPublishers: broker.droppedPublishers,
     describeDropped: (after) => droppedTopics(broker, after),

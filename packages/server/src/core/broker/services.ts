@@ -69,6 +69,7 @@ export interface PersistentSessionServices {
     | 'get'
     | 'onChanged'
     | 'onDeleted'
+    | 'onFalseWill'
     | 'onLost'
     | 'sessions'
   >

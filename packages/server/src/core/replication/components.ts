@@ -255,7 +255,8 @@ export function createSequencing(parts: CommonParts, { inSync }: PeerTracking, l
   const truncation = new Truncation({
     ...parts,
     promotedTerm: () => strict?.arbiter.record?.promotedTerm,
-    beforeUndo: () => later().revocations.remember(),
+    beforeUndo: (end) => later().revocations.remember(end),
+    requeued: (removed) => later().revocations.requeued(removed),
   })
   const levelGate = new LevelGate(parts)
   const restoration = new NumberRestoration(parts)
@@ -287,6 +288,7 @@ export function createLogTransfer(
     quarantine,
     isSnapshotDue: () => snapshotInstall.isWaiting,
     publishFirst: (runs) => uplink.publishFirst(runs),
+    resend: () => uplink.parentFound(),
   })
   const isHeldBack = (): boolean => quarantine.isOn || revocations.isWaiting
   const uplink = new Uplink({ ...parts, sequencer, receipts, levelGuard, isHeldBack })

@@ -96,6 +96,7 @@ const internalsOf = (components: Components) => ({
   inSync: components.inSync,
   topology: components.topology,
   lastSearch: components.lastSearch,
+  unreachable: components.unreachable,
 })
 
 /** The order in which tree changes are handled. A listener may rely on the earlier ones having updated their state. */

@@ -13,6 +13,7 @@ import type {
   ServerMessage,
   ServerMessageOf,
   ServerStatus,
+  Timestamp,
 } from '@jwp/protocol'
 import type { LogFollower } from './log/log-follower.js'
 import type { LogProjection } from './log/log-projection.js'
@@ -38,6 +39,12 @@ export interface EntryScreen {
   /** Called after every queued entry has been passed to `admit`. */
   end(): void
 }
+
+/**
+ * @param timestamp the message's in the abandoned log, or Infinity if it has had none
+ * @returns the message itself, or the entry that replaces it
+ */
+export type MessageScreen = (message: PendingEntry, timestamp: Timestamp) => PendingEntry
 
 export interface ReplicationHost {
   /** The publishers that are connected to this server. */
@@ -144,6 +151,15 @@ export interface ReplicationHost {
      * entry is admitted for now.
      */
     screen(queued: readonly EntryRun[], rules: 'complete' | 'incomplete' | 'later'): EntryScreen
+  }
+  /** Finds the messages that a merge must not log again. `common` is the last index that the two logs share. */
+  readonly mergeScreen: {
+    /** The last ban or deletion, and the last purge, among the applied entries after this index. */
+    latest(after?: LogIndex): ServerMessageOf<'AUTHENTICATE'>['revoked']
+    /** For this side's own purges. Call before applied entries are truncated. */
+    ofOwnSide(common: LogIndex): MessageScreen | undefined
+    /** For the other side's purges, bans and deletions. Call once its log has been applied here. */
+    ofOtherSide(common: LogIndex, undone: readonly EntryRun[]): MessageScreen | undefined
   }
   /** Stores the messages that are still needed after the log has dropped them. */
   readonly historyWriter: {

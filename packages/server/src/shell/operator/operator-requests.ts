@@ -12,7 +12,10 @@ export class OperatorRequests {
   readonly #waiting = new Map<number, (answer: OperatorAnswer) => void>()
   #count = 0
 
-  constructor(private readonly handle: (input: ServerInput) => void) {}
+  constructor(
+    private readonly handle: (input: ServerInput) => void,
+    private readonly unreached: () => readonly string[] | undefined,
+  ) {}
 
   /** Submits an operator's request to the core, and resolves with the answer that has the same request number. */
   ask(input: WithoutRequest<ServerInput>): Promise<OperatorAnswer> {
@@ -33,6 +36,9 @@ export class OperatorRequests {
   }
 
   answered({ request, index, count, info }: ServerEffectOf<'answer-operator'>): void {
-    this.#waiting.get(request)?.(info === undefined ? [200, { index, count }] : [409, { error: info }])
+    const unreached = index === undefined ? undefined : this.unreached()
+    this.#waiting.get(request)?.(
+      info === undefined ? [200, { index, count, unreached }] : [409, { error: info }],
+    )
   }
 }

@@ -42,6 +42,7 @@ import { RetainedValues } from './retained-values.js'
 import { RoomPresence } from './room-presence.js'
 import { RoomRules } from './room-rules.js'
 import { MemoryBounds } from './memory.js'
+import { MergeResults } from './merge-results.js'
 import { Missed } from './missed.js'
 import { MqttAcknowledgements } from './mqtt-acknowledgements.js'
 import { MqttDelivery } from './mqtt-delivery.js'
@@ -194,6 +195,7 @@ export class Judge {
   readonly #mqtt = new MqttDelivery(this.#run)
   readonly #merges = new MqttMerges(this.#run)
   readonly #wills = new MqttWills(this.#run)
+  readonly #mergeResults = new MergeResults(this.#run)
   readonly #quotas = new Quotas(this.#run)
   readonly #jobs = new GroupJobs(this.#run)
   readonly #compareAndSet = new CompareAndSet(this.#run)
@@ -236,6 +238,7 @@ export class Judge {
     this.#levels,
     this.#history,
     this.#wills,
+    this.#mergeResults,
     this.#quotas,
     this.#jobs,
     this.#founders,
@@ -319,6 +322,7 @@ export class Judge {
     new MqttNewestValue(this.#run).judge()
     this.#merges.judge(log)
     this.#wills.judge(log)
+    this.#mergeResults.judge(log, skipped)
     this.#quotas.judge(log, hasOneHistory)
     this.#jobs.judge(log)
     this.#oversizedLines.judge()

@@ -20,7 +20,7 @@ export function withServerOutage(plan: WorldPlan): WorldPlan {
     mqttClients: plan.mqttClients!.map(withoutSwitches),
     timing: { ...plan.timing, lostForMs: dayMs, awaitServersMs: dayMs },
   }
-  const outage = random.pick([withLongCut, withLongCut, withRecoveredQueue, withChangingIds])
+  const outage = random.pick([withLongCut, withLongCut, withRecoveredQueue, withChangingIds, withRevocations])
   return outage(quiet, server, random)
 }
 
@@ -67,6 +67,47 @@ function withLongCut(plan: WorldPlan, server: string, random: Random): WorldPlan
       ...drawMqttFaults(random, healthy, harmMs, false),
     ]),
     limits: { ...plan.limits, retentionMs: 1_500, ...(overflows && { retentionBytes: 10_000 }) },
+  }
+}
+
+/**
+ * Cuts the server off until its device's will is published. Meanwhile, an operator on either side purges a topic to which
+ * both sides publish, and bans or deletes a user on the other side. Either side may have the longer log.
+ */
+function withRevocations(plan: WorldPlan, server: string, random: Random): WorldPlan {
+  const other = othersThan(plan, server)[0]!
+  const [busy, operated] = [random.pick([server, other]), random.pick([server, other, other])]
+  const writer = (name: string, at: string, topic: string, everyMs: number): MqttClientPlan =>
+    device(name, [at], { publishes: { topic, everyMs, qos: [1], retains: true } })
+  const cutOff = [
+    'lamp',
+    'far',
+    ...(busy === server ? ['busy'] : []),
+    ...(operated === other ? ['mallory'] : []),
+  ]
+  const change = { does: 'purge', filter: 'chat/#', by: 'operator' } as const
+  const revocation = {
+    ...{ atMs: 6_500, server: plan.servers.findIndex(({ name }) => name === operated), username: 'mallory' },
+    does: random.pick(['ban', 'delete'] as const),
+  }
+  const members = [{ name: 'mallory', servers: [operated === other ? server : other], startAtMs: 1_500 }]
+  const purge: Fault = { kind: 'retention', atMs: 7_000, target: { part: 'named', name: operated }, change }
+  return {
+    ...plan,
+    harmMs: 11_000,
+    mqttClients: [
+      device('dashboard', [other], { version: 5, subscriptions: [{ filter: 'wills/#', qos: 1 }] }),
+      device('lamp', [server], { version: 5, willDelaySeconds: 0 }),
+      writer('near', other, 'chat/near', 300),
+      writer('far', server, 'chat/far', 300),
+      writer('busy', busy, 'noise', 40),
+    ],
+    ...(random.chance(0.6) && { members: { members, changes: [revocation] } }),
+    faults: [
+      { kind: 'partition', atMs: faultAtMs, forMs: 7_000, side: [server, ...cutOff], direction: 'both' },
+      ...(random.chance(0.6) ? [purge] : []),
+    ],
+    timing: { ...plan.timing, willGraceMs: 1_000 },
   }
 }
 

@@ -138,4 +138,28 @@ export const accountsMutants: readonly Mutant[] = [
     to: 'if (!isRight)',
     in: 'people',
   },
+  {
+    title: 'a lone server with the longer log wins a merge against a majority that has banned a user',
+    file: 'server/dist/core/replication/log/unreachable-servers.js',
+    from: 'const mustLead = users > common ||',
+    to: 'const mustLead =',
+    in: 'mqtt',
+    breaks: 'a merge delivers nothing that followed a ban',
+  },
+  {
+    title: 'a merge appends the messages of a user whom the winning side had banned',
+    file: 'server/dist/core/broker/screening/merge-screen.js',
+    from: 'bannedAt.size + deletedAt.size === 0',
+    to: 'true',
+    in: 'mqtt',
+    breaks: 'a merge delivers nothing that followed a ban',
+  },
+  {
+    title: 'a merge also discards what a user had published before the ban',
+    file: 'server/dist/core/broker/screening/merge-screen.js',
+    from: 'times.set(name, timestamp)',
+    to: 'times.set(name, 0)',
+    in: 'mqtt',
+    breaks: 'a merge discards only purged and forbidden messages',
+  },
 ]

@@ -121,4 +121,20 @@ export const historyMutants: readonly Mutant[] = [
     to: "'removed'",
     in: 'history',
   },
+  {
+    title: 'a merge appends the messages that the rejoining side had purged',
+    file: 'server/dist/core/broker/screening/merge-screen.js',
+    from: 'this.#screen(this.needs.purges.frozen(), undefined)',
+    to: 'undefined',
+    in: 'mqtt',
+    breaks: 'a merge returns no purged message',
+  },
+  {
+    title: 'a merge appends the messages that the winning side had purged',
+    file: 'server/dist/core/broker/screening/merge-screen.js',
+    from: 'this.#hasPurged(common) ? this.needs.purges : undefined',
+    to: 'undefined',
+    in: 'mqtt',
+    breaks: 'a merge returns no purged message',
+  },
 ]

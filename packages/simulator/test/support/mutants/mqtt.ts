@@ -192,4 +192,12 @@ export const mqttMutants: readonly Mutant[] = [
     breaks: 'a will precedes the next connection',
     in: 'mqtt',
   },
+  {
+    title: 'MQTT: a client stays connected although the rejoining side had published its will',
+    file: 'server/dist/core/protocols/mqtt/mqtt.js',
+    from: 'ownership.willWasPublished();',
+    to: '',
+    in: 'mqtt',
+    breaks: 'a client whose will was published connects again',
+  },
 ]

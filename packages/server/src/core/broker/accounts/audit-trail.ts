@@ -25,6 +25,11 @@ export class AuditTrail implements TableProjection {
     return this.#rows.filter((row) => row.index <= index).slice(-maxAuditRows)
   }
 
+  /** The rows that are known after `index`, which may exceed the limit. */
+  after(index: LogIndex): readonly AuditRow[] {
+    return this.#rows.filter((row) => row.index > index)
+  }
+
   apply(entry: LogEntry, index: LogIndex): void {
     const action = operatorActionIn(entry, this.needs.platform)
     if (action !== undefined) this.#rows = [...this.#rows, { index, timestamp: entry.timestamp, ...action }]

@@ -22,6 +22,7 @@ import { bodyOf, defined } from '../common/keyed-table.js'
 import type { ConnectionListener } from '../common/connection-change.js'
 import { commonIndex } from '../common/positions.js'
 import { Voids } from '../common/voids.js'
+import { decodeChange } from '../retention/retained-merge.js'
 import { united } from './number-ranges.js'
 import {
   deliveredTest,
@@ -85,6 +86,8 @@ export class PersistentSessions extends SessionRows {
   onDeleted: (key: string, stamp: number) => void = () => undefined
   /** Called when the root ends a connection of a server that is gone. */
   onLost: (key: string, stamp: number) => void = () => undefined
+  /** Called when a merge shows that the other side has published a will of a session that is connected. */
+  onFalseWill: (key: string) => void = () => undefined
 
   constructor(private readonly needs: PersistentSessionsNeeds) {
     super()
@@ -168,6 +171,11 @@ export class PersistentSessions extends SessionRows {
       const { server, connections } = bodyOf(entry, goneBodyShape, platform) ?? {}
       if (server !== undefined && connections === undefined && this.isOwnerServer(server))
         this.set(index, '', ['g', server], index)
+    } else if (entry.kind === 'retained') {
+      // The other side's log has dropped this will, but it is still that side's retained message.
+      const line = decodeChange(entry.body, platform)?.message?.line
+      const { session, stamp, receipt } = line === undefined ? {} : metaOf(line, platform)
+      if (session !== undefined && stamp !== undefined && receipt === undefined) this.onFalseWill(session)
     } else if (entry.kind === 'marker' && isRestoredTerm(entry.epoch))
       // Delete all sessions after a restore, since clients may have acknowledged messages that the backup lacks.
       for (const key of [...this.keys()])
@@ -475,8 +483,11 @@ export class PersistentSessions extends SessionRows {
    */
   #takeWill(index: LogIndex, key: string, stamp: number, publisher: PublisherId): boolean {
     const will = this.get(key, 'w', stamp)
-    if (will === undefined || (will.dueAt === undefined && this.sessions.get(key)?.home !== publisher))
+    if (will === undefined) return false
+    if (will.dueAt === undefined && this.sessions.get(key)?.home !== publisher) {
+      this.onFalseWill(key)
       return false
+    }
     this.set(index, key, ['w', stamp], undefined)
     return true
   }

@@ -15,8 +15,12 @@ import type { CommonParts } from '../common/parts.js'
 
 const batchEntries = 1_024
 
+export interface RetainedMergeNeeds extends Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'> {
+  readonly mergeScreen: { forbids(change: RetainedChange): boolean }
+}
+
 export class RetainedMerge {
-  constructor(private readonly needs: Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'>) {}
+  constructor(private readonly needs: RetainedMergeNeeds) {}
 
   /**
    * Republishes the table's changes in batches. Before each batch, it waits for a no-op entry to be applied, so that it
@@ -33,7 +37,9 @@ export class RetainedMerge {
     ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (let k = 0, bytes = 0; k < batchEntries && bytes < maxBatchBytes; k++) {
         if (!table.hasUnmerged || levelGate.open('retained') !== undefined) break
-        const body = encodeChange(table.takeUnmerged()!, platform)
+        const change = table.takeUnmerged()!
+        if (this.needs.mergeScreen.forbids(change)) continue
+        const body = encodeChange(change, platform)
         ownEntries.publish('retained', body)
         bytes += body.length
       }

@@ -97,6 +97,13 @@ export class Mqtt implements Adapter {
       for (const { connecting, ownership } of this.#byKey.get(key) ?? [])
         if (connecting!.stamp === stamp) ownership!.isLost = true
     }
+    needs.persistent.onFalseWill = (key) => {
+      for (const { ownership, session } of this.#byKey.get(key) ?? []) {
+        if (session === undefined) continue
+        ownership!.willWasPublished()
+        this.#changedKeys.add(key)
+      }
+    }
   }
 
   get count(): number {

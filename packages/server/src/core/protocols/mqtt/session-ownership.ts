@@ -39,6 +39,8 @@ export class SessionOwnership {
    */
   #entry: PendingEntry = noWait
   #closesByMs: number | undefined
+  /** The side that has lost a merge had published the will, so the table still has it. */
+  #isWillOut = false
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -48,6 +50,11 @@ export class SessionOwnership {
 
   accepted(): void {
     this.#entry = { n: this.needs.sessionOperations.committed }
+  }
+
+  willWasPublished(): void {
+    this.#isWillOut = true
+    this.#closesByMs = this.needs.time.nowMs + settleWithinMs
   }
 
   /**
@@ -69,8 +76,8 @@ export class SessionOwnership {
       if (isLost && session !== undefined && this.#rejoin()) return 'open'
       return this.isDeleted ? { ...ended, cause: 'session-deleted' } : ended
     }
-    if (this.#closesByMs === undefined || will === undefined || persistent.get(key, 'w', stamp))
-      return undefined
+    if (this.#closesByMs === undefined || will === undefined) return undefined
+    if (!this.#isWillOut && persistent.get(key, 'w', stamp) !== undefined) return undefined
     // The client's will was published while it was still connected. Close the connection once it is idle, since clients
     // announce that they are online only when they connect.
     return this.#isSettled(session!) ? willPublished : 'open'

@@ -9,8 +9,10 @@ import type { TreeParts } from '../parts.js'
 export interface TruncationNeeds extends TreeParts {
   /** Strict mode: the last term that began with an operator's promotion. */
   readonly promotedTerm: () => number | undefined
-  /** Called before entries are removed that have been applied. */
-  readonly beforeUndo: () => void
+  /** Called before entries after `end` are removed that have been applied. */
+  readonly beforeUndo: (end: LogIndex) => void
+  /** Called once removed entries are in the queue again. */
+  readonly requeued: (removed: readonly LogRun[]) => void
 }
 
 export class Truncation implements TreeListener {
@@ -25,7 +27,7 @@ export class Truncation implements TreeListener {
   truncateTo(end: LogIndex): EntryRun[] {
     const { log, commit, followers, projections, outbox } = this.needs
     if (end >= log.last) return []
-    if (end < commit.applied) this.needs.beforeUndo()
+    if (end < commit.applied) this.needs.beforeUndo(end)
     projections.beforeTruncation(Math.max(end, log.base))
     const removed = log.truncateTo(end)
     if (removed.length === 0) return []
@@ -54,6 +56,7 @@ export class Truncation implements TreeListener {
   #requeue(removed: readonly LogRun[]): EntryRun[] {
     const pending = removed.filter(({ publisher }) => publisher !== noPublisher)
     for (const run of pending) this.needs.queue.add(EntryRun.cut(run))
+    this.needs.requeued(pending)
     return pending
   }
 

@@ -4,7 +4,13 @@
  *
  * Only the root probes the servers outside its tree, so it decides for the whole tree.
  */
-import { sameEndpoint, type Address, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
+import {
+  sameEndpoint,
+  type Address,
+  type LogIndex,
+  type ServerMessageOf,
+  type ServerName,
+} from '@jwp/protocol'
 import { levelSeven } from '@jwp/protocol/internal'
 import type { TreeParts } from '../parts.js'
 import type { TreeListener } from '../tree/tree-listener.js'
@@ -16,7 +22,7 @@ const precedence = 2 ** 48
 
 export interface UnreachableServersNeeds extends Pick<
   TreeParts,
-  'children' | 'commit' | 'deadpool' | 'log' | 'lostServers' | 'options' | 'role' | 'time'
+  'children' | 'commit' | 'deadpool' | 'host' | 'log' | 'lostServers' | 'options' | 'role' | 'time'
 > {
   /** For a root: the known servers outside its tree that do not refuse connections. */
   readonly silent: () => readonly Address[]
@@ -50,6 +56,17 @@ export class UnreachableServers implements TreeListener {
     return this.needs.commit.rankedLength + (this.#hasPrecedence ? precedence : 0)
   }
 
+  /**
+   * The servers that lack what is committed here, and may be serving clients without it. Empty if only the root knows
+   * their names, and undefined if there is none.
+   */
+  get unreached(): readonly ServerName[] | undefined {
+    const { deadpool, role } = this.needs
+    const outside = deadpool.candidates()
+    const names = this.#awaited().flatMap((each) => (isAmong(outside, each) ? [each.name] : []))
+    return names.length > 0 || (this.#isAny && !role.isRoot) ? [...new Set(names)].sort() : undefined
+  }
+
   get #hasPrecedence(): boolean {
     const { children, log, time } = this.needs
     const hasOverflowed = this.keepsLog && log.base > this.#keptAfter
@@ -59,22 +76,30 @@ export class UnreachableServers implements TreeListener {
   /**
    * Whether this root must refuse a join, so that it loses the merge instead. Restarted servers do not know that they
    * have dropped entries which we lack, but their request shows it. A refused orphan first forms a tree with its peers.
+   *
+   * We also yield to a side that has banned a user or purged messages, since only a log that is merged into another can
+   * lose the messages which that forbids. A purge also works without this, so it does not justify a loss.
    */
-  yieldsTo({ base, lineage, root, size, speaks = 1 }: ServerMessageOf<'AUTHENTICATE'>): boolean {
-    const { children, log, options, role } = this.needs
+  yieldsTo({ base, lineage, revoked, root, size, speaks = 1 }: ServerMessageOf<'AUTHENTICATE'>): boolean {
+    const { children, host, log, options, role } = this.needs
     // An earlier release would only repeat its request.
     if (!role.isRoot || options.strict !== undefined || speaks < levelSeven || this.#hasPrecedence)
       return false
     const common = log.commonWith(lineage)
     // Unrelated logs are ranked by their ages.
-    if (common === 0 || common >= base) return false
+    if (common === 0) return false
+    const { users = 0, messages = 0 } = revoked ?? {}
+    const mustLead = users > common || (messages > common && common >= log.base)
+    if (mustLead && size >= children.treeSize() + (host.mergeScreen.latest(common) === undefined ? 0 : 1))
+      return true
+    if (common >= base) return false
     return size === children.treeSize() ? !root || common >= log.base : size > children.treeSize()
   }
 
   /** Another root has refused our request to merge, because it will join us. */
   wasYieldedTo(): void {
-    const { log, time } = this.needs
-    if (log.base > 0) this.#seniorUntilMs = time.nowMs + mergeMs
+    const { host, log, time } = this.needs
+    if (log.base > 0 || host.mergeScreen.latest() !== undefined) this.#seniorUntilMs = time.nowMs + mergeMs
   }
 
   /** The root's decision, as a field of the message SOME. */
@@ -106,17 +131,23 @@ export class UnreachableServers implements TreeListener {
     if (role.isRoot) this.learned(this.#findsAny())
   }
 
-  #findsAny(): boolean {
-    const { children, deadpool, lostServers, options, time, silent } = this.needs
+  /** The contacts that have dropped out of the tree, and may return. */
+  #awaited(): Address[] {
+    const { deadpool, lostServers, options, time } = this.needs
     const { awaitServersMs } = options.timing
     // In strict mode only one side commits, so a merge has nothing to exchange.
-    if (awaitServersMs === undefined || options.strict !== undefined) return false
+    if (awaitServersMs === undefined || options.strict !== undefined) return []
     const isRecent = (sinceMs = -Infinity): boolean => time.nowMs - sinceMs < awaitServersMs
     // A restarted server does not know which of its contacts were still in the cluster, so it waits for all of them.
-    const awaited = deadpool.contacts.filter(
+    return deadpool.contacts.filter(
       ({ name }) =>
         isRecent(lostServers.lostAtMs(name)) || (isRecent(this.#resumedMs) && !lostServers.knows(name)),
     )
+  }
+
+  #findsAny(): boolean {
+    const { children, deadpool, silent } = this.needs
+    const awaited = this.#awaited()
     this.#absent =
       awaited.length === 0 ? 0 : deadpool.candidates().filter((each) => isAmong(awaited, each)).length
     if (this.#absent === 0) return false

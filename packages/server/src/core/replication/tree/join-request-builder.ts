@@ -23,6 +23,7 @@ export class JoinRequestBuilder {
     kind: { readonly dry: boolean; readonly root: boolean },
   ): ServerMessageOf<'AUTHENTICATE'> {
     const { self, log, children, role, supportedLevels, origins, options, strict } = this.needs
+    const revoked = strict === undefined ? this.needs.host.mergeScreen.latest() : undefined
     return {
       type: 'AUTHENTICATE',
       secret,
@@ -41,6 +42,7 @@ export class JoinRequestBuilder {
       speaks: supportedLevels.newest,
       levels: kind.root ? supportedLevels.below() : supportedLevels.own(),
       origin: origins.own(),
+      ...(revoked && { revoked }),
       settings: kind.dry ? undefined : options.settings,
       ...(strict && { strict: strict.join }),
     }

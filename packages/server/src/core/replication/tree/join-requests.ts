@@ -241,6 +241,7 @@ export class JoinRequests {
       speaks: message.speaks ?? 1,
       ...(message.strict && { member: message.strict.member }),
     }
+    const revoked = this.needs.strict === undefined ? host.mergeScreen.latest(common) : undefined
     clusterLevel.saw(message.levels?.log ?? 1)
     children.add(child, message.size, message.levels)
     links.admit(links.get(link)!, {
@@ -260,6 +261,7 @@ export class JoinRequests {
       levels: supportedLevels.whole(),
       you: address,
       hasRules,
+      ...(revoked && { revoked }),
       age: this.needs.origins.ageOf(rootLineage[0]?.[0]),
       settings: options.settings,
       ...(this.needs.strict && { strict: this.needs.strict.standing }),
