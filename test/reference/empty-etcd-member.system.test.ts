@@ -35,7 +35,9 @@ test('after a power cut, an empty host and a stale one wait for the host that ha
 
   await Promise.all([deployment.bootHost(alpha), booting])
   await jwp.untilOneTree()
-  t.regex(beta.programs.get('etcd')!.printed, /joins the others under a new id/)
+  await eventually("beta's etcd member is replaced", () =>
+    beta.programs.get('etcd')!.printed.includes('joins the others under a new id'),
+  )
   const mqtt = new MqttJs(site)
   for (const at of site.servers) {
     const reader = await mqtt.connect('backend', { at })

@@ -189,7 +189,9 @@ for (const [what, busy, load] of [
     const users = await Promise.all(names.map((name) => open(t, portOf('c'), name)))
     const seen = await watch(t, portOf('b'), 'valve/#')
     const say = (when: string): Promise<unknown> =>
-      Promise.all(users.map((user, k) => user.send({ when }, { topic: `valve/${names[k]}/${when}`, retain: true })))
+      Promise.all(
+        users.map((user, k) => user.send({ when }, { topic: `valve/${names[k]}/${when}`, retain: true })),
+      )
     await say('early')
     cut()
     await untilAlone()

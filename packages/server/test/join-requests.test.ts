@@ -58,7 +58,11 @@ class Fixture extends ComponentFixture {
   logEnd = Infinity
   readonly requests = new JoinRequests(
     partial({
-      host: { screening: { hasRules: () => false }, stamps: { stampForChildren: () => ({}) } },
+      host: {
+        mergeScreen: { latest: () => undefined },
+        screening: { hasRules: () => false },
+        stamps: { stampForChildren: () => ({}) },
+      },
       origins: { senior: () => undefined, ageOf: () => undefined },
       ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
       ...{ position: this.position, log: this.log, links: this.links, children: this.children },

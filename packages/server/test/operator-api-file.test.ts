@@ -75,7 +75,7 @@ const codeIn = (folder: string): string =>
 
 test('the OpenAPI file has every path that the command line requests', (t) => {
   const requested = matchesIn(codeIn('packages/cli/src/'), /['`](\/[a-z][a-z/-]*)(?:['`?]|\$\{query)/g)
-  const files = /^\/(bin|proc|nonexistent)\b/
+  const files = /^\/(bin|home|proc|root|nonexistent)\b/
   t.true(['/clients/why', '/topics', '/usage', '/trace'].every((path) => requested.includes(path)))
   t.deepEqual(
     requested.filter((path) => !(path in api.paths) && !files.test(path)),

@@ -80,6 +80,7 @@ class Fixture extends ComponentFixture {
       question: new JoinRequestBuilder(
         partial({
           options: {},
+          host: { mergeScreen: { latest: () => undefined } },
           origins: { own: () => undefined },
           ...{ self: this.self, log: this.log, children: this.children, role: this.role },
           supportedLevels: this.supportedLevels,

@@ -186,6 +186,7 @@ function republishedBy(junior: Retained): LogEntry[] {
       platform,
       ownEntries: { publish },
       levelGate: { needsOperator: () => false, open: () => undefined },
+      mergeScreen: { forbids: () => false },
     }),
   ).keep(junior)
   return sent

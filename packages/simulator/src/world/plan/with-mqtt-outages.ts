@@ -77,8 +77,9 @@ function withLongCut(plan: WorldPlan, server: string, random: Random): WorldPlan
 function withRevocations(plan: WorldPlan, server: string, random: Random): WorldPlan {
   const other = othersThan(plan, server)[0]!
   const [busy, operated] = [random.pick([server, other]), random.pick([server, other, other])]
+  const first = (at: string): string[] => [at, ...othersThan(plan, at)]
   const writer = (name: string, at: string, topic: string, everyMs: number): MqttClientPlan =>
-    device(name, [at], { publishes: { topic, everyMs, qos: [1], retains: true } })
+    device(name, first(at), { publishes: { topic, everyMs, qos: [1], retains: true } })
   const cutOff = [
     'lamp',
     'far',
@@ -96,8 +97,8 @@ function withRevocations(plan: WorldPlan, server: string, random: Random): World
     ...plan,
     harmMs: 11_000,
     mqttClients: [
-      device('dashboard', [other], { version: 5, subscriptions: [{ filter: 'wills/#', qos: 1 }] }),
-      device('lamp', [server], { version: 5, willDelaySeconds: 0 }),
+      device('dashboard', first(other), { version: 5, subscriptions: [{ filter: 'wills/#', qos: 1 }] }),
+      device('lamp', first(server), { version: 5, willDelaySeconds: 0 }),
       writer('near', other, 'chat/near', 300),
       writer('far', server, 'chat/far', 300),
       writer('busy', busy, 'noise', 40),
