@@ -33,7 +33,7 @@ async function runServices(host: Host, machine: SystemdMachine): Promise<Record<
     'the installer starts the services',
     () =>
       machine.run('cat', '/run/test/up').then(
-        (text) => text.endsWith('}\n') && text,
+        (text) => text.trimEnd().endsWith('\n}') && text,
         () => false,
       ),
     240_000,

@@ -22,7 +22,11 @@ export async function startKubernetesApi(host: Host): Promise<void> {
     `--service-account-signing-key-file=${keyFile}`,
     `--token-auth-file=${host.configure('tokens.csv', 'token,admin,1,system:masters\n')}`,
   ])
-  const cluster = { server: 'https://127.0.0.1:6443', 'certificate-authority': '/var/lib/api/apiserver.crt' }
+  const cluster = {
+    server: 'https://127.0.0.1:6443',
+    'tls-server-name': 'kubernetes',
+    'certificate-authority': '/var/lib/api/apiserver.crt',
+  }
   host.environment['KUBECONFIG'] = host.configure(
     'kubeconfig',
     stringify({
