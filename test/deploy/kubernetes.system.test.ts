@@ -135,7 +135,7 @@ test('a rollout with stale DNS neither splits nor stops the cluster, and pods th
   let attempts = 0
   const publish = async (): Promise<void> => {
     const n = ++attempts
-    await curl([...ready][n % ready.size]!, '/publish?topic=lamp', `-u lamp:password --json '{"n":${n}}'`)
+    await curl([...ready][n % ready.size]!, '/publish?topic=lamp', `-u lamp:password --json '{"sent":${n}}'`)
     acknowledged.push(n)
   }
   /** While DNS is stale, every step of the rollout must find a cluster that commits. */
@@ -174,7 +174,7 @@ test('a rollout with stale DNS neither splits nor stops the cluster, and pods th
 
   const numbersAt = async (pod: string): Promise<number[]> => {
     const page = await curl(pod, '/history?topic=lamp&limit=1000', '-u lamp:password')
-    return [...page.matchAll(/"n":(\d+)/g)].map(([, n]) => Number(n))
+    return [...page.matchAll(/"sent":(\d+)/g)].map(([, n]) => Number(n))
   }
   const [first, ...others] = await Promise.all([...ready].map(numbersAt))
   t.deepEqual(others, [first, first])

@@ -42,7 +42,7 @@ test('after a power cut, an empty host and a stale one wait for the host that ha
   for (const at of site.servers) {
     const reader = await mqtt.connect('backend', { at })
     await reader.subscribe('dev/lamp/#')
-    for (const topic of topics) await reader.untilReceived(topic, 'on')
+    for (const topic of topics) await reader.untilReceived(topic, '{"text":"on"}')
   }
 })
 
