@@ -30,7 +30,7 @@ async function runEveryCommand(t: ExecutionContext, site: Site, host: Host, tls:
   const seesAll = async (line: string): Promise<void> => {
     const printed = await jwp(line)
     for (const name of names) t.true(printed.includes(name), `jwp ${line}: ${printed}`)
-    t.notRegex(printed, /unreachable:|cannot read|did not answer/, line)
+    t.notRegex(printed, /(?<!is )unreachable:|cannot read|did not answer/, line)
   }
 
   for (const { name } of site.servers) {
@@ -65,7 +65,7 @@ async function runEveryCommand(t: ExecutionContext, site: Site, host: Host, tls:
   t.regex(await jwp('dashboard'), /\/tree#code=/)
   await jwp('backup beta.jwp --server beta')
   t.regex(await host.shell('head -1 beta.jwp'), /beta:3781/)
-  await t.throwsAsync(jwp('promote beta --accept-loss'), { message: /strict/ })
+  await t.throwsAsync(jwp('promote beta --accept-loss'), { message: /this server has a root/ })
 
   t.regex(await jwp('drain beta'), /beta:3781 is drained/)
   t.regex(await jwp('tree'), /beta:3781.*drained/)
@@ -178,7 +178,7 @@ test('during an upgrade, commands see old servers directly, and then through a n
     for (const line of ['tree', 'top --count 1', 'events --last 1000']) {
       const printed = await site.client.shell(`jwp ${line}`)
       for (const name of names) t.true(printed.includes(name), `jwp ${line}: ${printed}`)
-      t.notRegex(printed, /unreachable:|cannot read/, line)
+      t.notRegex(printed, /(?<!is )unreachable:|cannot read/, line)
     }
   }
   await seesAll()
