@@ -143,10 +143,17 @@ test("the installer keeps what was edited on a host, and refuses another host's 
   const hosts = await deployed(t)
   const machine = hosts.machine(hosts.site.beta)
   await machine.run('sh', '-c', 'echo "max-rate: 7" >>/etc/jwp/server.yaml')
-  await t.throwsAsync(hosts.operate('prod/deploy'), { message: /edited on this host: server.yaml/ })
+  await t.throwsAsync(hosts.operate('prod/deploy'), { message: /edited on this host: .etc.jwp.server.yaml/ })
   t.regex(await machine.run('cat', '/etc/jwp/server.yaml'), /max-rate: 7/)
   await hosts.operate('prod/deploy --force beta')
   t.regex(await machine.run('cat', '/etc/jwp/server.yaml.old'), /max-rate: 7/)
+
+  const unit = '/etc/systemd/system/jwp-server.service'
+  await machine.run('sh', '-c', `echo '# mine' >>${unit}`)
+  await t.throwsAsync(hosts.operate('prod/deploy beta'), { message: new RegExp(`on this host: ${unit}`) })
+  await hosts.operate('prod/deploy --force beta')
+  t.regex(await machine.run('cat', `${unit}.old`), /# mine/)
+  await hosts.operate(`echo '# next release' >>prod/beta/jwp-server.service; prod/deploy beta`)
 
   const byHand = 'tar -C prod -c alpha | ssh beta "tar -x && sudo sh alpha/install"'
   await t.throwsAsync(hosts.operate(byHand), { message: /this machine is the host beta/ })
@@ -156,6 +163,45 @@ test("the installer keeps what was edited on a host, and refuses another host's 
   await hosts.operate(`echo 'client-ca: missing.crt' >>prod/settings.yaml; jwp init prod`)
   await t.throwsAsync(hosts.operate('prod/deploy'), { message: /missing.crt[^]*nothing was changed/ })
   t.notRegex(await hosts.machine(hosts.site.alpha).run('cat', '/etc/jwp/server.yaml'), /client-ca/)
+})
+
+test('the installer spares a drained server that the cluster needs, and reports a failed unit at once', async (t) => {
+  const hosts = await deployed(t)
+  const [alpha, gamma] = [hosts.machine(hosts.site.alpha), hosts.machine(hosts.site.gamma)]
+  await hosts.operate(`echo 'log-file: /etc/jwp.log' >>prod/settings.yaml; jwp init prod; jwp drain alpha`)
+  await gamma.run('systemctl', 'stop', ...units)
+  await eventually('beta commits', () => hosts.operate(`${getState} -rh beta`).catch(() => false))
+  const started = await alpha.property('jwp-server', 'MainPID')
+  await t.throwsAsync(hosts.operate('prod/deploy alpha'), {
+    message: /could stop the cluster.*gamma's server/,
+  })
+  t.is(await alpha.property('jwp-server', 'MainPID'), started)
+
+  await gamma.run('systemctl', 'start', ...units)
+  await t.throwsAsync(hosts.operate('prod/deploy'), { message: /alpha: jwp-server has failed/ })
+  t.regex(
+    await hosts.operate(': >prod/settings.yaml; jwp init prod; prod/deploy'),
+    /gamma is installed and healthy/,
+  )
+})
+
+test('after the loss of two disks, the deployment asks for a promotion, which keeps the data', async (t) => {
+  const hosts = await deployed(t)
+  const { alpha, beta, gamma } = hosts.site
+  await Promise.all([alpha, beta].map((host) => hosts.install(host)))
+  await hosts
+    .machine(gamma)
+    .run(
+      'sh',
+      '-ec',
+      'systemctl stop jwp-etcd; rm -r /var/lib/jwp-etcd/member; systemctl start --no-block jwp-etcd',
+    )
+  await t.throwsAsync(hosts.operate('prod/deploy alpha beta'), { message: /lacks this cluster's record/ })
+  await hosts.operate('jwp promote gamma --accept-loss -rh gamma')
+  t.regex(
+    String(await eventually('alpha serves', () => hosts.operate(getState).catch(() => false))),
+    /\bon\b/,
+  )
 })
 
 test('a single host grows to three with its data', async (t) => {
@@ -197,6 +243,10 @@ test("the proxies run under Debian's units, without root and with more than 1,02
 
   await hosts.operate(guideSteps('Three hosts').at(-1)!.command.replace('-h beta', '-h jwp.example'))
   t.regex(await hosts.operate('jwp clients --json'), /"clients"/)
+  const installed = await proxy.run('cat', '/etc/jwp/proxy.key')
+  const withWrongKey = 'cp prod/beta/server.key prod/proxy/proxy.key; prod/deploy --proxy jwp.example'
+  await t.throwsAsync(hosts.operate(withWrongKey), { message: /certificate is invalid; nothing was changed/ })
+  t.is(await proxy.run('cat', '/etc/jwp/proxy.key'), installed)
   t.regex(await proxy.run('ps', '-C', 'haproxy', '-o', 'user='), /^haproxy$/m)
   const streams = `
     import { get } from 'node:https'

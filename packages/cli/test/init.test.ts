@@ -1,4 +1,5 @@
 /** What `jwp init` writes, keeps and refuses. `test/deploy` runs the result. */
+import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import {
   appendFileSync,
@@ -7,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -16,6 +18,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { parse } from 'yaml'
 import { readConfigFile } from '#dist/config/config-file.js'
+import { createAuthority, issue } from '#dist/init/certificates.js'
 import { addClusterFiles } from '#dist/init/cluster-files.js'
 import { ClusterFolder } from '#dist/init/cluster-folder.js'
 import { planLayout, type LayoutFlags } from '#dist/init/layout.js'
@@ -163,6 +166,8 @@ test('init: settings.yaml reaches every server as it was meant, from any editor'
     ['retention-ag: 1h', /line 1: unknown key/],
     ['retention-age: soon', /line 1: .*soon/],
     ['data: /srv', /line 1: data is set by jwp init/],
+    ['min-in-sync: 4', /line 1: min-in-sync exceeds the number of hosts/],
+    ['log-file: jwp.log', /line 1: log-file would be in .etc.jwp/],
   ] as const) {
     writeFileSync(path('settings.yaml'), line)
     await t.throwsAsync(init(), { message })
@@ -210,11 +215,55 @@ test('init: a CA and a token that are supplied before the first run are used', a
   t.is(read('beta/operator-token'), 'old-token\n')
 })
 
+test('init: a CA that another has signed is refused', async (t) => {
+  const { init, path } = setUp(t)
+  const root = await createAuthority('root')
+  const { cert } = await issue(root, ['host'], false)
+  mkdirSync(path())
+  writeFileSync(path('ca.crt'), cert)
+  await t.throwsAsync(init({ hosts }), { message: /not a CA's certificate/ })
+  // Changing the signature of a root has the same effect as signing it with another key.
+  const { raw } = new X509Certificate(root.cert)
+  raw[raw.length - 1]! ^= 1
+  writeFileSync(path('ca.crt'), new X509Certificate(raw).toString())
+  await t.throwsAsync(init({ hosts }), { message: /intermediate CA/ })
+})
+
+test("init: git gets no secret from the folder, and no file of the user's in a host's folder", async (t) => {
+  const { init, path } = setUp(t)
+  await init({ hosts, name: 'jwp.example' })
+  writeFileSync(path('alpha/privkey.pem'), 'key')
+  const git = (...words: string[]): string => execFileSync('git', words, { cwd: path(), encoding: 'utf8' })
+  git('init', '--quiet')
+  t.is(git('ls-files', '--others', '--exclude-standard'), '.gitignore\nca.crt\ncluster.json\nsettings.yaml\n')
+})
+
+test('init: the command warns of settings that a host cannot follow, and follows a moved folder', async (t) => {
+  const { home, path, init } = setUp(t)
+  const file = join(home, 'contexts.json')
+  const run = (folder: string) => runJwp(['init', folder], { environment: { JWP_CONTEXTS_FILE: file } })
+  await init({ hosts })
+  writeFileSync(path('settings.yaml'), 'min-in-sync: 3\nclient-ca: devices.crt\n')
+  writeFileSync(path('alpha/devices.crt'), '')
+  const { stderr } = await run(path())
+  t.regex(stderr, /any one host stops all commits/)
+  t.true(stderr.includes(`client-ca: ${path('beta/devices.crt')}, ${path('gamma/devices.crt')}`), stderr)
+
+  const moved = join(home, 'elsewhere', 'prod')
+  mkdirSync(join(home, 'elsewhere'))
+  renameSync(path(), moved)
+  await run(moved)
+  const { contexts } = JSON.parse(readFileSync(file, 'utf8')) as { contexts: Record<string, object> }
+  t.deepEqual(Object.keys(contexts), ['prod'])
+  t.like(contexts['prod'], { 'tls-ca': join(moved, 'ca.crt') })
+})
+
 test('init: host lists are read as people type them, and nothing else gets into a script', (t) => {
   const { kind } = initOptions.hosts
   t.deepEqual(kind.read(' Alpha.LAN., beta\n10.0.0.3,'), ['alpha.lan', 'beta', '10.0.0.3'])
   for (const typed of ['', 'a:3781', '../a', '-a', "a';id", 'a_b', '10.0.0', '::1', 'ä', 'root@a'])
     t.throws(() => kind.read(typed), { message: /expected a DNS name/ }, typed)
+  t.throws(() => initOptions.proxy.kind.read('fd00::5'), { message: /expected an IPv4 address/ })
 })
 
 test('init: the command saves a context, but replaces and selects none', async (t) => {

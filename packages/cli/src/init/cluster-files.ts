@@ -27,6 +27,9 @@ interface Cluster {
   readonly userSettings: Settings
 }
 
+/** The hosts' folders may hold the user's own keys, under any name. */
+const gitIgnore = '/*\n!/.gitignore\n!/ca.crt\n!/cluster.json\n!/settings.yaml\n'
+
 /** For health checks, and for `kubectl port-forward`. */
 const loopback = ['localhost', '127.0.0.1']
 
@@ -44,9 +47,9 @@ export async function addClusterFiles(folder: ClusterFolder, layout: Layout, ren
       ? await credentials.authority('JWP etcd CA', 'secrets/etcd-ca.crt', 'secrets/etcd-ca.key', hadEtcd)
       : undefined,
     secrets: ['secret', 'operator-token', 'http-token'].map((name) => [name, credentials.secret(name)]),
-    userSettings: userSettings(folder),
+    userSettings: userSettings(folder, layout),
   }
-  if (folder.read('.gitignore') === undefined) folder.put('.gitignore', 'secrets/\n*.key\nsecret\n*-token\n')
+  if (folder.read('.gitignore') === undefined) folder.put('.gitignore', gitIgnore)
   if (layout.target === 'kubernetes') return addKubernetes(cluster)
   for (const host of layout.hosts) await addHost(cluster, host)
   const deploy = shipped('init/deploy').replace(/^hosts=.*/m, `hosts='${layout.hosts.join(' ')}'`)

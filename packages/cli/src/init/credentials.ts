@@ -15,6 +15,7 @@ export interface Authority {
 }
 
 const warnWithinMs = 60 * 86_400_000
+const yearMs = 365 * 86_400_000
 
 export class Credentials {
   constructor(
@@ -40,11 +41,10 @@ export class Credentials {
   async authority(title: string, certFile: string, keyFile: string, isInUse: boolean): Promise<Authority> {
     const [cert, key] = [this.folder.read(certFile), this.folder.read(keyFile)]
     if (cert !== undefined) {
-      if (certificateIn(cert)?.ca !== true)
-        throw CliFailure.usage(`${this.folder.pathOf(certFile)} is not a CA's certificate in PEM`)
+      checkAuthority(this.folder.pathOf(certFile), certificateIn(cert))
       return { cert, key, keyFile }
     }
-    if (isInUse || key !== undefined) throw this.#missing(certFile, 'restore it from a backup or a host')
+    if (isInUse || key !== undefined) throw this.#missing(certFile, "restore the folder's backup")
     // Clients that trust several clusters tell their CAs apart by name.
     const created = await createAuthority(`${title} ${randomBytes(4).toString('hex')}`)
     this.folder.put(keyFile, created.key, fileModes.secret)
@@ -98,6 +98,20 @@ export class Credentials {
   #missing(file: string, advice: string): CliFailure {
     return CliFailure.usage(`${this.folder.pathOf(file)} is missing; nothing was written`, advice)
   }
+}
+
+/** @throws CliFailure */
+function checkAuthority(path: string, certificate: X509Certificate | undefined): void {
+  if (certificate?.ca !== true) throw CliFailure.usage(`${path} is not a CA's certificate in PEM`)
+  if (!certificate.verify(certificate.publicKey))
+    throw CliFailure.usage(
+      `${path} is an intermediate CA; servers could only trust its root, and would admit all that this signs`,
+      'let jwp init create a CA, and show clients your own certificate with public-cert in settings.yaml',
+    )
+  const leftMs = Date.parse(certificate.validTo) - Date.now()
+  if (leftMs <= 0) throw CliFailure.usage(`${path} has expired`, 'sign it again with the same key and name')
+  if (leftMs < yearMs)
+    printWarning(`the CA ${path} expires on ${certificate.validTo}, which stops the cluster`)
 }
 
 function certificateIn(pem: string | undefined): X509Certificate | undefined {

@@ -1,4 +1,5 @@
 /** `jwp init`: writes a cluster's folder, saves the operator's context, and says what to do next. */
+import { existsSync } from 'node:fs'
 import { basename, isAbsolute, resolve } from 'node:path'
 import { defaultServerPort } from '@jwp/protocol/options'
 import { changeContexts, localContext, type Context } from '../context/context-file.js'
@@ -63,7 +64,7 @@ function nextStep(folder: ClusterFolder, { target, name }: Layout): string {
   return name === undefined ? deploy : `${deploy} && ${deploy} --proxy ${name}`
 }
 
-/** Replaces no context, and selects none: a command that was meant for a local server must not reach production. */
+/** Replaces no working context, and selects none: a command for a local server must not reach production. */
 async function saveContext(folder: ClusterFolder, { target, name, hosts }: Layout): Promise<void> {
   const words = basename(resolve(folder.path)).match(/[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*/gu)
   const wanted = (words?.join('-') ?? 'cluster').slice(0, 60)
@@ -77,6 +78,11 @@ async function saveContext(folder: ClusterFolder, { target, name, hosts }: Layou
   await changeContexts((saved) => {
     const token = 'operator-token-file'
     if (Object.values(saved.contexts).some((each) => each[token] === context[token])) return saved
+    const { [token]: oldFile, ...old } = saved.contexts[wanted] ?? {}
+    if (typeof oldFile === 'string' && !existsSync(oldFile) && old.rh === context.rh) {
+      message = `the folder has moved, so the context ${wanted} now uses its new place`
+      return { ...saved, contexts: { ...saved.contexts, [wanted]: { ...old, ...context } } }
+    }
     let own = wanted
     for (let k = 2; own === localContext || Object.hasOwn(saved.contexts, own); k++) own = `${wanted}-${k}`
     message = `added the context ${own}; select it with: jwp context use ${own}`

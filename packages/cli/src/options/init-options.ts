@@ -51,7 +51,7 @@ export const initOptions = defineOptions({
   },
   proxy: {
     flag: 'proxy',
-    kind: listOf(matching('<address>', 'an IP address', (address) => isIP(address) !== 0)),
+    kind: listOf(matching('<address>', 'an IPv4 address', (address) => isIP(address) === 4)),
     otherwise: 'any private address',
     help: "Address from which the proxies connect. With a second one for HAProxy, servers see its clients' addresses",
   },
