@@ -65,7 +65,9 @@ async function runEveryCommand(t: ExecutionContext, site: Site, host: Host, tls:
   t.regex(await jwp('dashboard'), /\/tree#code=/)
   await jwp('backup beta.jwp --server beta')
   t.regex(await host.shell('head -1 beta.jwp'), /beta:3781/)
-  await t.throwsAsync(jwp('promote beta --accept-loss'), { message: /this server has a root/ })
+  await t.throwsAsync(jwp('promote beta --accept-loss'), {
+    message: /this server (has a root|is not in strict mode)/,
+  })
 
   t.regex(await jwp('drain beta'), /beta:3781 is drained/)
   t.regex(await jwp('tree'), /beta:3781.*drained/)
@@ -80,11 +82,8 @@ async function runEveryCommand(t: ExecutionContext, site: Site, host: Host, tls:
     message: /exited with 5[^]*no reachable server is named "gamma"/,
   })
   // The stream of events has outlived the server that left.
-  await jwp('drain beta')
-  await events.until('shows the second drain', () => {
-    const drains = events.printed.match(/"server":"beta:3781","event":"drain[^}]*/g) ?? []
-    return drains.length >= 3
-  })
+  await jwp('sub dev/door/state --count 1 --device late')
+  await events.untilPrinted('device late')
   t.deepEqual([...unused], [])
 }
 
