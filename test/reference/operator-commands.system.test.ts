@@ -82,7 +82,7 @@ async function runEveryCommand(t: ExecutionContext, site: Site, host: Host, tls:
     message: /exited with 5[^]*no reachable server is named "gamma"/,
   })
   // The stream of events has outlived the server that left.
-  await jwp('sub dev/door/state --count 1 --device late')
+  start('sub dev/door/state --device late')
   await events.untilPrinted('device late')
   t.deepEqual([...unused], [])
 }
