@@ -46,7 +46,7 @@ async function start(t: ExecutionContext, ...flags: string[]) {
   await jwp('a', 'level', '7')
   await jwp('a', 'retention', 'set', 'chat/#', '--age', '1h')
   return {
-    async retained(letter: Letter, filter: string): Promise<string[]> {
+    retained: async (letter: Letter, filter: string): Promise<string[]> => {
       const connection = await open(t, portOf(letter))
       const topics: string[] = []
       const subscription = connection.subscribe(filter)
@@ -62,14 +62,14 @@ async function start(t: ExecutionContext, ...flags: string[]) {
     cluster,
     portOf,
     jwp,
-    cut(): void {
+    cut: (): void => {
       for (const relay of relays) relay.partition()
       fromB.partition({ sparesOpen: true })
     },
     untilAlone: () =>
       eventually('c has become root', () => cluster.server('c').printed().includes('became root')),
     /** @returns the root, once all that c has accepted has reached a and vice versa */
-    async heal(): Promise<string> {
+    heal: async (): Promise<string> => {
       for (const relay of [...relays, fromB]) relay.heal()
       const root = await cluster.untilOneTree(...letters)
       await eventually('the merge is over', async () => {
