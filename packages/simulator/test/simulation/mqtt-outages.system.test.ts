@@ -384,6 +384,35 @@ test('a member of a shared subscription keeps its messages if its server is decl
   t.deepEqual([...got('near'), ...got('far')].sort(), sent('writer').sort())
 })
 
+for (const name of ['s0', 's2'])
+  test(`in strict mode, a pause of ${name} repeats only the jobs that its member held, and ends that connection`, (t) => {
+    const others = ['s0', 's1', 's2'].filter((each) => each !== name)
+    const members = [
+      reader('near', '$share/g/data/#', { servers: others }),
+      reader('far', '$share/g/data/#', { servers: [name] }),
+    ]
+    const connections = new Set<number>()
+    // The pause begins at each step of a job: before its commit arrives, and before and after its acknowledgement.
+    for (let atMs = 3_000; atMs < 3_050; atMs += 6) {
+      const { violations, got, sent, named } = run(
+        [...members, writer('writer', others, 'data/jobs', 25)],
+        // The jobs move well within the pause, which is too short for the client to time out.
+        [{ kind: 'pause', atMs, forMs: 2_200, target: { part: 'named', name } }],
+        { timing: { movedWithinMs: 1_000 }, minInSync: 2, harmMs: 6_000 },
+      )
+      t.deepEqual(violations, [])
+      t.deepEqual(distinct([...got('near'), ...got('far')]), distinct(sent('writer')))
+      const far = named('far')
+      const repeated = far.inbound.delivered.filter(({ text }) => got('near').includes(text))
+      for (const job of repeated)
+        t.true(job.atMs < far.connections[0]!.atMs + 3_000, 'it came before the pause')
+      t.is(far.connections.length, repeated.length > 0 ? 2 : 1)
+      t.is(named('near').connections.length, 1)
+      connections.add(far.connections.length)
+    }
+    t.is(connections.size, 2)
+  })
+
 test("the messages of a crashed server's member reach another member within 3 s", (t) => {
   const { got, named } = run(sharing, [crash(3_000)], { ...realGrace, harmMs: 6_000, healWithinMs: 0 })
   const early = named('writer').outbound.all.slice(0, 100)

@@ -71,6 +71,8 @@ export class Groups extends GroupRows {
   deadRevision = 0
   /** Called before an operator's deletion takes effect. */
   onDeleting: (group: Group) => void = () => undefined
+  /** Called before the leases of an absent member become free for others. */
+  onReleasing: (group: Group, member: string) => void = () => undefined
   onFinished: (operation: OperationOf<'finished'>, index: LogIndex) => void = () => undefined
 
   constructor(private readonly needs: GroupsNeeds) {
@@ -214,7 +216,9 @@ export class Groups extends GroupRows {
         return group.members.has(member) ? this.#leave(group, member, operation, at) : undefined
       case 'release': {
         const away = group.members.get(operation.key)?.away
-        return away && this.#leave(group, operation.key, { isLost: away !== 'moved' }, at)
+        if (away === undefined) return
+        this.onReleasing(group, operation.key)
+        return this.#leave(group, operation.key, { isLost: away !== 'moved' }, at)
       }
       case 'survey':
         if (operation.from === group.row.cursor)

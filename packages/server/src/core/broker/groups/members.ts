@@ -31,6 +31,10 @@ const maxPerClient = 256
  */
 const stallMs = 500
 const superseded = refusal('unavailable', 'this consumer has joined again with a higher id')
+const reassigned = refusal(
+  'unavailable',
+  'the cluster has reassigned the jobs while this server was unreachable',
+)
 const forbidden = refusal('forbidden', 'no permission to read this filter')
 
 export class Members implements SessionListener {
@@ -56,6 +60,11 @@ export class Members implements SessionListener {
     })
     needs.groups.onDeleting = ({ id, members }) => {
       for (const each of this.#byGroup.get(id) ?? []) each.isDeleted ||= members.has(this.#keyOf(each))
+    }
+    needs.groups.onReleasing = (group, key) => {
+      for (const each of this.#byGroup.get(group.id) ?? [])
+        if (this.#keyOf(each) === key)
+          each.hasLostJobs ||= [...group.leasesOf(key).keys()].some((lease) => each.handed.has(lease))
     }
   }
 
@@ -232,11 +241,19 @@ export class Members implements SessionListener {
    * @returns false if it must be called again in the next turn
    */
   #advance(membership: Membership): boolean {
-    const { groups, groupOperations } = this.needs
+    const { groups, groupOperations, liveness, options } = this.needs
     if (membership.isDeleted) {
       this.#end(membership, refusal('group-deleted', 'an operator has deleted the group'))
       return true
     }
+    if (options.strict && membership.hasLostJobs && membership.request.lifetime === 'shared') {
+      // MQTT allows a job to go to another member only when the first one's connection ends.
+      this.#end(membership, reassigned)
+      return true
+    }
+    // After a stall, the sockets may still hold assignments that the root has since given to others. The table is
+    // current again once a new entry is committed.
+    if (options.strict && liveness.longStallEndedMs > membership.joinedMs) this.#logJoin(membership)
     if (membership.pending.n > groupOperations.committed) return false
     const group = groups.all.get(membership.group)
     const row = group?.members.get(this.#keyOf(membership))
@@ -322,12 +339,13 @@ export class Members implements SessionListener {
   }
 
   #logJoin(membership: Membership): void {
-    const { groupOperations, commit } = this.needs
+    const { groupOperations, commit, time } = this.needs
     const { group, serial: member, capacity, client, request, consumer } = membership
     const { name, filter, lifetime, maxAttempts, backoffMs } = request
     const { username, rules } = client.member!
     const at = groupOperations.positionAt(commit.applied)
     membership.rules = rules
+    membership.joinedMs = time.nowMs
     membership.pending = groupOperations.add({
       does: 'join',
       group,

@@ -36,6 +36,8 @@ export class Membership {
   capacity: number
   /** The log entry of the member's last `join`, or of a later call to `Members.retire` or `Members.reinstate`. */
   pending = noWait
+  /** When the member's last `join` was logged. */
+  joinedMs = 0
   /** The login's ACLs at the member's last `join`. */
   rules: readonly SessionRule[] | undefined
   /** The member's consumer id in the groups table. Undefined if it cannot reclaim its jobs. */
@@ -47,6 +49,8 @@ export class Membership {
   isConfirmed = false
   /** An operator has deleted the group. */
   isDeleted = false
+  /** The root has taken back jobs that the member had already received. */
+  hasLostJobs = false
   /** The member takes no more jobs, and leaves once it has settled those that it holds. */
   isRetiring = false
   renewedMs = 0
