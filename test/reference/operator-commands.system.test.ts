@@ -85,6 +85,7 @@ async function runEveryCommand(t: ExecutionContext, site: Site, host: Host, tls:
   start('sub dev/door/state --device late')
   await events.untilPrinted('device late')
   t.deepEqual([...unused], [])
+  for (const each of site.servers) t.notRegex(each.programs.get('server')!.printed, /\(node:\d+\) \w*Warning/)
 }
 
 for (const [proxy, port] of Object.entries({ HAProxy: proxyPorts.tcp, nginx: proxyPorts.https }))

@@ -55,6 +55,9 @@ export interface OperatorApiNeeds {
   readonly onRefused: (request: IncomingMessage, info: string) => void
 }
 
+/** `pipeline` alone waits for `close` seven times, so a relayed stream exceeds the ten at which Node reports a leak. */
+const maxStreamListeners = 20
+
 export class OperatorApi {
   constructor(private readonly needs: OperatorApiNeeds) {}
 
@@ -75,6 +78,7 @@ export class OperatorApi {
     }
     const stream = request.method === 'GET' ? route.stream : undefined
     if (stream !== undefined) {
+      response.setMaxListeners(maxStreamListeners)
       answerWithoutEnd(request, response)
       // A relayed stream is ended by the server that has checked the token.
       feeds.add(response, () => (isRelayed ? undefined : access.whyNot(request)))
