@@ -128,7 +128,9 @@ export class Clients {
       const [, stream, n] = /\[debug:\S+\] (\S+) (\d+)$/.exec(line) ?? []
       if (stream !== undefined) this.record(user, { saw: 'received', stream, n: Number(n) })
       else if (line.includes('Connected to broker')) this.record(user, { saw: 'connected', isMqtt: true })
-      else if (line.includes('Disconnected from broker')) this.record(user, { saw: 'disconnected' })
+      // The second wording is that for a DISCONNECT packet from the server.
+      else if (/Disconnected from broker|disconnected client: /.test(line))
+        this.record(user, { saw: 'disconnected' })
     })
   }
 
