@@ -41,7 +41,7 @@ function setUp(t: ExecutionContext) {
     files,
     settings: (name: string) => parse(read(name)) as Record<string, unknown>,
     contents: () => Object.fromEntries(files().map((name) => [name, read(name)])),
-    async init(flags: LayoutFlags = {}, renews = false): Promise<string[]> {
+    init: async (flags: LayoutFlags = {}, renews = false): Promise<string[]> => {
       const folder = new ClusterFolder(path())
       const layout = planLayout(flags, folder.previousLayout)
       await addClusterFiles(folder, layout, renews)

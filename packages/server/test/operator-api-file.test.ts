@@ -75,10 +75,11 @@ const codeIn = (folder: string): string =>
 
 test('the OpenAPI file has every path that the command line requests', (t) => {
   const requested = matchesIn(codeIn('packages/cli/src/'), /['`](\/[a-z][a-z/-]*)(?:['`?]|\$\{query)/g)
-  const files = /^\/(bin|home|proc|root|nonexistent)\b/
+  // File names, and the places in a Kubernetes manifest that `jwp init` patches.
+  const others = /^\/(bin|data|home|proc|root|tmp|var|nonexistent|spec)\b/
   t.true(['/clients/why', '/topics', '/usage', '/trace'].every((path) => requested.includes(path)))
   t.deepEqual(
-    requested.filter((path) => !(path in api.paths) && !files.test(path)),
+    requested.filter((path) => !(path in api.paths) && !others.test(path)),
     [],
   )
 })
