@@ -36,7 +36,10 @@ function merge(kind: Kind, retentionMs: number, faults: WorldPlan['faults']) {
   const plan: WorldPlan = {
     ...longPartitionPlan,
     servers: longPartitionPlan.servers.map((server) => ({ ...server, disk: true })),
-    members: { members: [{ name: 'eve', servers: ['s0'], startAtMs: 1_000 }], changes: [] },
+    members: {
+      members: ['eve', 'max'].map((name) => ({ name, servers: ['s0'], startAtMs: 1_000 })),
+      changes: [],
+    },
     mqttClients: [
       writer('busy', 's1', 60, 1_500),
       writer('open', 's2', 500, 1_500),
@@ -72,6 +75,10 @@ function merge(kind: Kind, retentionMs: number, faults: WorldPlan['faults']) {
   ])
   world.advance(9_000)
   world.alive()[3]!.receive(revocations[kind])
+  // Of two equal sides, one with a ban would win the merge unless the other has one too.
+  const { account } = revocations
+  if (kind === 'account')
+    world.alive()[0]!.receive({ ...account, change: { ...account.change, username: 'max' } })
   world.advance(14_000)
   return { undoneMs: undoneMs!, secrets: [...secrets] }
 }

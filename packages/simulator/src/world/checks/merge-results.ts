@@ -65,6 +65,9 @@ export class MergeResults extends Checker implements Observer {
   /** @param skipped the entries that expired on the losing side of a long partition */
   judge(log: ShadowLog, skipped: ReadonlySet<string>): void {
     this.#judgeWills(log, skipped)
+    // The cluster's ACLs screen what a wiped server has accepted, also if a partition puts that off until a later merge.
+    const unrelated = this.run.forks.all.filter(({ first }) => first <= 1)
+    const isScreened = ({ key }: Entry): boolean => unrelated.some(({ keys }) => keys.has(key))
     for (const fork of this.run.forks.all.filter(({ first }) => first > 1)) {
       const undone = [...fork.keys.keys()].flatMap((key) => this.#cut.get(key) ?? [])
       const mergedMs = undone.reduce((first, { atMs }) => Math.min(first, atMs), Infinity)
@@ -74,7 +77,10 @@ export class MergeResults extends Checker implements Observer {
           if (entry.kind === 'purge') this.#judgePurge(entry, fork, messages, log)
           else this.#judgeBan(entry, fork, messages, log)
         }
-      this.#judgeDiscarded(messages, log)
+      this.#judgeDiscarded(
+        messages.filter((message) => !isScreened(message)),
+        log,
+      )
     }
   }
 
