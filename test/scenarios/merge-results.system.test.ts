@@ -135,7 +135,10 @@ for (const [what, busy, root] of [
       await eventually('c has overflowed', async () => (await cluster.status('c'))!.log.first > last)
     t.is(await heal(), root)
 
-    await eventually('the dashboards show both online', () => dashboards.every(areOnline))
+    // A device on the winning side is disconnected at its next ping, which MQTT.js sends after a minute.
+    await eventually('the dashboards show both online', () => dashboards.every(areOnline), 120_000)
+    // A will that has left its log is merged as a retained message, which everyone gets.
+    if (busy.length === 1) t.false(dashboards[root === 'a' ? 0 : 1]!.includes(`status/${root} offline`))
     const retained = await watch(t, portOf('b'), 'status/#')
     await eventually('both are retained as online', () => areOnline(retained))
   })
@@ -175,7 +178,8 @@ for (const [where, operated, busy] of [
       )
       t.deepEqual(await retained(letter, 'chat/#'), expected, letter)
     }
-    t.notRegex(await jwp('b', 'purge', 'other'), /warning/)
+    // A child learns from the root's next report that all servers are back.
+    await eventually('b warns no more', async () => !(await jwp('b', 'purge', 'other')).includes('warning'))
   })
 
 for (const [what, busy, load] of [

@@ -28,7 +28,7 @@ import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
 import type { Statistics } from './statistics.js'
-import { SessionOwnership, takenOver } from './session-ownership.js'
+import { SessionOwnership, takenOver, willPublishedElsewhere } from './session-ownership.js'
 import { appended } from '../../base/appended.js'
 
 /**
@@ -264,6 +264,7 @@ export class Connection {
   checkHolder(isAfterSnapshot: boolean): boolean {
     if (this.#isOver || this.connecting?.isLogged !== true) return false
     const verdict = this.ownership!.check(this.session, isAfterSnapshot)
+    if (verdict === willPublishedElsewhere) this.#keepsWill = false
     if (typeof verdict === 'object') this.close(verdict)
     return verdict === 'open'
   }

@@ -98,10 +98,11 @@ export class Mqtt implements Adapter {
         if (connecting!.stamp === stamp) ownership!.isLost = true
     }
     needs.persistent.onFalseWill = (key) => {
-      for (const { ownership, session } of this.#byKey.get(key) ?? []) {
+      for (const { ownership, session, timeoutMs } of this.#byKey.get(key) ?? []) {
         if (session === undefined) continue
         ownership!.willWasPublished()
-        this.#changedKeys.add(key)
+        // A client without a keep-alive may never send another packet.
+        if (timeoutMs === Infinity && ownership!.heard()) this.#changedKeys.add(key)
       }
     }
   }
@@ -143,6 +144,7 @@ export class Mqtt implements Adapter {
     const connection = this.#connections.get(client)
     if (connection === undefined) return
     connection.client.heardMs = this.#needs.time.nowMs
+    if (connection.ownership?.heard() === true) this.#changedKeys.add(connection.connecting!.key)
     if (aliasBytes > 0) connection.countAliases(aliasBytes)
     this.#staleInput.receive(connection, packets)
   }

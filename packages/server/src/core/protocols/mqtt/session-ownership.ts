@@ -28,6 +28,9 @@ const willPublished: Rejection = {
   info: 'the cluster has published the will while this server was partitioned',
 }
 
+/** The same, if this side has not had the will. It is dropped, since the client is alive. */
+export const willPublishedElsewhere: Rejection = { ...willPublished }
+
 export class SessionOwnership {
   /** The root has ended this connection in the log. */
   isLost = false
@@ -39,8 +42,11 @@ export class SessionOwnership {
    */
   #entry: PendingEntry = noWait
   #closesByMs: number | undefined
-  /** The side that has lost a merge had published the will, so the table still has it. */
-  #isWillOut = false
+  /**
+   * Set if the side that has lost a merge had published the will, so that the table still has it. The client's next
+   * packet shows that it is alive. If none comes, the keep-alive timeout publishes the will on this side too.
+   */
+  #falseWill: 'suspected' | 'certain' | undefined
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -53,8 +59,15 @@ export class SessionOwnership {
   }
 
   willWasPublished(): void {
-    this.#isWillOut = true
+    this.#falseWill ??= 'suspected'
+  }
+
+  /** Notes that the client is alive. @returns whether `check` must be called */
+  heard(): boolean {
+    if (this.#falseWill !== 'suspected') return false
+    this.#falseWill = 'certain'
     this.#closesByMs = this.needs.time.nowMs + settleWithinMs
+    return true
   }
 
   /**
@@ -77,10 +90,12 @@ export class SessionOwnership {
       return this.isDeleted ? { ...ended, cause: 'session-deleted' } : ended
     }
     if (this.#closesByMs === undefined || will === undefined) return undefined
-    if (!this.#isWillOut && persistent.get(key, 'w', stamp) !== undefined) return undefined
+    const isStored = persistent.get(key, 'w', stamp) !== undefined
+    if (isStored && this.#falseWill !== 'certain') return undefined
     // The client's will was published while it was still connected. Close the connection once it is idle, since clients
     // announce that they are online only when they connect.
-    return this.#isSettled(session!) ? willPublished : 'open'
+    if (!this.#isSettled(session!)) return 'open'
+    return isStored ? willPublishedElsewhere : willPublished
   }
 
   #rejoin(): boolean {
