@@ -100,7 +100,9 @@ export class MqttWills extends Checker implements Observer {
   }
 
   /** DISCONNECT can die with its server, or be overtaken by the next CONNECT or by the server's own close. */
-  #disconnectExcuse({ server, atMs }: MqttConnection, hasPartition: boolean): string | undefined {
+  #disconnectExcuse(connection: MqttConnection, hasPartition: boolean): string | undefined {
+    const { server, atMs, endedInPartition = false } = connection
+    if (endedInPartition) return 'a partition kept the DISCONNECT from its server'
     if (!server.isAlive) return 'the DISCONNECT may have died with its server'
     if ((this.#stalledMs.get(server) ?? 0) >= atMs)
       return 'the server that got the DISCONNECT stopped committing'

@@ -35,6 +35,8 @@ export interface MqttConnection {
   lastHeardMs?: number
   /** When the client gave up waiting for CONNACK and closed its socket. */
   gaveUpMs?: number
+  /** The client ended the connection while a partition kept its packets from the server. */
+  endedInPartition?: boolean
   /** `cluster`: the client's server disconnected it because the other servers had declared it dead. */
   endedBy?: Parting | 'server' | 'cluster'
 }
@@ -124,6 +126,11 @@ export class MqttClient {
   /** Ends its connection or attempt, and connects to any server after this time. */
   reconnect(how: Parting, afterMs: number): void {
     if (this.#dialler === undefined) return
+    if (this.#connection !== undefined)
+      this.#connection.endedInPartition = this.parts.network.isCut(
+        this.plan.name,
+        this.#connection.server.host,
+      )
     if (how === 'disconnect') this.#send({ type: 'disconnect', reason: mqtt.reasons.success })
     if (how === 'abandon') this.#dialler.socket?.connection.hang()
     else if (this.#connection?.isAccepted === false) this.#connection.gaveUpMs = this.parts.queue.nowMs
