@@ -74,7 +74,10 @@ test.serial(
 test.serial(
   'wills published by a partitioned server are discarded when it rejoins the side with the longer log',
   async (t) => {
-    const { cluster, clients, signal, willsAt } = await startCluster(t, '60s', '100ms')
+    const { cluster, clients, signal } = await startCluster(t, '60s', '100ms')
+    const watcher = new RawMqtt(t, cluster.server('a').port, 5)
+    await watcher.connect()
+    await watcher.subscribe('wills')
     // To c, this is a partition.
     signal('ab', 'SIGSTOP')
     t.deepEqual([await clients.get('c')!.text(), await clients.get('c')!.text()].sort(), ['a', 'b'])
@@ -86,6 +89,12 @@ test.serial(
     signal('c', 'SIGCONT')
     await cluster.untilOneTree('a', 'b', 'c')
     await eventually('c has a parent', async () => (await cluster.status('c'))?.role === 'child')
-    for (const letter of 'ab') t.deepEqual(await willsAt(letter), [], letter)
+    // Since c's subscriber got their wills, both clients are made to announce themselves again.
+    for (const letter of 'ab') await clients.get(letter)!.closed()
+    await watcher.publish('wills', 'end')
+    t.deepEqual(
+      (await watcher.messagesUntil('end')).map(({ payload }) => payload.toString()),
+      [],
+    )
   },
 )
