@@ -3,17 +3,11 @@ import { chownSync, readFileSync } from 'node:fs'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { TestAuthority } from '#certificates'
-import { inCheckout } from '../support/reference/paths.js'
+import { backupScripts } from '../support/deployment-guide.js'
 import { jwpGroup, SystemdMachine } from '../support/systemd/machine.js'
 
 const [config, data] = ['/etc/jwp/server.yaml', '/var/lib/jwp-server']
 const settings = `lp: 3781\nlh: alpha\nclock: alpha:3779\ndata: ${data}\n`
-const guide = readFileSync(inCheckout('docs/operate/backup.md'), 'utf8')
-
-function blocksUnder(heading: string): string[] {
-  const section = guide.split(/^## /m).find((text) => text.startsWith(heading))!
-  return [...section.matchAll(/^```\w+\n([^`]+)```/gm)].map(([, block]) => block!)
-}
 
 function machineFor(t: ExecutionContext, more = ''): SystemdMachine {
   const machine = new SystemdMachine(t)
@@ -47,12 +41,13 @@ test("the guide's scheduled backup and restore work under the unit", async (t) =
      mkdir /var/backups`,
   )
   const inContainer = (text: string): string => text.replaceAll('/backups', '/var/backups')
-  const [path, job] = blocksUnder('Scheduled backups')[0]!.split('\n')
+  const [path, job] = backupScripts('Scheduled backups')[0]!.split('\n')
   const command = inContainer(job!.split(' root ')[1]!.replace('\\%', '%'))
   await machine.run('env', '-i', 'HOME=/var/root', path!, 'sh', '-c', command)
   await asRoot(machine, 'jwp pub lamp later --retain --context prod; cp /var/backups/* /var/backups/copy')
 
-  for (const block of blocksUnder('Restoring under systemd'))
+  // This server is not strict, so etcd has no record of it.
+  for (const block of backupScripts('Restoring under systemd').filter((text) => !text.includes('etcdctl')))
     await asRoot(machine, inContainer(block).replace('jwp-1.jwp', 'copy'))
   t.is((await ownersIn(machine, data)).size, 1)
   await untilServing(machine)

@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { guideSteps } from '../support/deployment-guide.js'
+import { backupScripts, guideSteps } from '../support/deployment-guide.js'
 import { SteadyTraffic } from '../support/reference/steady-traffic.js'
 import { DebianHosts } from '../support/systemd/debian-hosts.js'
 
@@ -202,6 +202,22 @@ test('after the loss of two disks, the deployment asks for a promotion, which ke
     String(await eventually('alpha serves', () => hosts.operate(getState).catch(() => false))),
     /\bon\b/,
   )
+})
+
+test("the guide's restore brings three hosts back to the state of a backup", async (t) => {
+  const hosts = await deployed(t)
+  const { alpha, servers } = hosts.site
+  await hosts.operate('jwp backup saved.jwp && ssh alpha "cat >/var/admin/saved.jwp" <saved.jwp')
+  await hosts.operate('jwp pub dev/lamp/state off --retain -u lamp -s a-long-password')
+  const [stop, forget, restore] = backupScripts('Restoring under systemd')
+  for (const host of servers) await hosts.machine(host).run('sh', '-ec', stop!)
+  await hosts.machine(alpha).run('sh', '-ec', forget!)
+  await hosts.machine(alpha).run('sh', '-ec', restore!.replace('/backups/jwp-1.jwp', '/var/admin/saved.jwp'))
+  for (const host of servers) await hosts.machine(host).run('systemctl', 'start', 'jwp-server')
+  for (const name of ['alpha', 'beta', 'gamma']) {
+    const read = () => hosts.operate(`${getState} -rh ${name}`).catch(() => false)
+    t.regex(String(await eventually(`${name} serves`, read)), /\bon\b/)
+  }
 })
 
 test('a single host grows to three with its data', async (t) => {

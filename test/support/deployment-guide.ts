@@ -7,3 +7,10 @@ export function guideSteps(heading: string): Step[] {
   if (steps.length === 0) throw new Error(`the guide has no commands under "${heading}"`)
   return steps
 }
+
+/** The code blocks in a section of the backup guide. */
+export function backupScripts(heading: string): string[] {
+  const sections = readPage('docs/operate/backup.md').split(/^## /m)
+  const section = sections.find((text) => text.startsWith(heading))!
+  return [...section.matchAll(/^```\w+\n([^`]+)```/gm)].map(([, block]) => block!)
+}
