@@ -474,10 +474,9 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.fingerprint = verdict.picture
-      // A second poll must confirm that we may become root. Ask the former root too, although it announced its
-      // departure. If it was only drained, it is still running, and may be the only in-sync child of a successor that
-      // has since failed.
-      if (search.wasHeir && search.hasWaited) search.left = undefined
+      // A second poll must confirm that we may become root. Ask the former parent too, although it announced its
+      // departure. If it was only drained, it is still running, and may have succeeded a root that has since gone.
+      if (search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return
     }
