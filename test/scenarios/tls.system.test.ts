@@ -102,9 +102,9 @@ test('a server without a valid cluster certificate is refused, and learns nothin
   await cluster.startServer('a')
   await cluster.startServer('b', 'a')
   const { port } = cluster.server('a')
-  const before = await eventually('the server knows its child', async () => {
+  const before = await eventually('the child is in sync', async () => {
     const status = await cluster.status('a')
-    return status !== undefined && status.children.length > 0 && status.contacts > 0 ? status : undefined
+    return status?.children[0]?.core === true && status.contacts > 0 ? status : undefined
   })
   const trusting = { ...another.issue(), ca: authority.ca }
   for (const [what, files, words] of [

@@ -99,7 +99,7 @@ test('the site search works by keyboard, and the playground runs', async (t) => 
 /** Sample pages with long tables, code, the API reference and an expandable menu. */
 const samplePages = {
   light: ['index.html', 'reference/classes/Connection.html'],
-  dark: ['deploy/compose.yaml.html', 'docs/build/topics.html'],
+  dark: ['deploy/monitoring/alerts.yaml.html', 'docs/build/topics.html'],
   phone: ['docs/reference/guarantees.html', 'docs/internals/decisions/index.html'],
 }
 

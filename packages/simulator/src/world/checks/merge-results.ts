@@ -148,6 +148,8 @@ export class MergeResults extends Checker implements Observer {
     for (const message of messages) {
       const { key, topic, timestamp } = message
       const final = finalOf(key, log)
+      // The other side has refused the client's resend, and had logged a no-op for it before the merge.
+      if (this.#onBothSides.has(key)) continue
       if (final === undefined || (final.isActivity && final.topic === topic)) continue
       if (timestamp > purgedUpTo(changes, topic ?? '$broadcast') && !isRevoked(message))
         this.accuse(guarantee, `${key} on ${topic} has become ${final.topic ?? final.kind}`)
