@@ -82,10 +82,12 @@ withMount('an offline MQTT session cannot fill a mostly full disk', async (t) =>
 withMount(
   'a server that restarts with 3 MiB free evicts history before its log fills the disk',
   async (t) => {
-    const { cluster, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')
+    const { cluster, chat, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')
     const first = await start()
     await keepForAMonth()
     t.true(await publish(0, 2_000), first.printed())
+    // On a busy machine, all messages may still be in the log, which would leave no history to evict.
+    await chat.untilInHistory('a', 1_500)
     await cluster.kill('a')
     // This start replays the journal, which needs free space before anything can be evicted.
     await start()
