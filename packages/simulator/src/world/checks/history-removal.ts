@@ -137,12 +137,15 @@ export class HistoryRemoval extends Checker {
    * partition that lost the merge. That side may have kept messages that expired on the other.
    */
   #undoneChange(entries: Entries, filter: string): string | undefined {
-    const isUndone = this.run.shadow.policyChanges.some(
-      ({ kind, key, epoch, body }) =>
-        kind === 'policy' &&
-        filtersOverlap(filter, (jsonOf(body) as PolicyBody).filter) &&
-        !entries.some((it) => it.key === key && it.epoch === epoch),
-    )
+    const isUndone = this.run.shadow.policyChanges.some(({ kind, key, epoch, body }) => {
+      if (kind !== 'policy') return false
+      const change = jsonOf(body) as PolicyBody & { at?: LogPosition }
+      // A change that was made just before the merge is logged only after it, but names its position on the losing side.
+      const [madeIn, index = 0] = change.at?.at(-1) ?? []
+      const isFromLosingSide =
+        entries[index - 1]?.epoch !== madeIn || !entries.some((it) => it.key === key && it.epoch === epoch)
+      return isFromLosingSide && filtersOverlap(filter, change.filter)
+    })
     return isUndone ? 'a merge undid a change of an overlapping policy' : undefined
   }
 
