@@ -17,6 +17,8 @@ import type { Shared } from '../../base/shared.js'
  */
 const nearShare = 1 / 256
 const nearBytes = 1_048_576
+/** Even a child that has caught up lacks the entries that are in flight, which may exceed that share of a small log. */
+const inFlightBytes = 4_096
 
 export interface CommitNeeds extends Pick<Shared, 'turnChanges' | 'options'> {
   readonly log: Pick<Log, 'base' | 'bytes' | 'last' | 'lineage'>
@@ -149,7 +151,7 @@ export class Commit implements LogFollower {
   #areChildrenFar(): boolean {
     const { log, inSync, options } = this.needs
     const lacking = this.#index - Math.max(log.base, inSync.acknowledgedByAny())
-    const limit = Math.min(nearBytes, nearShare * options.limits.retentionBytes)
+    const limit = Math.min(nearBytes, Math.max(inFlightBytes, nearShare * options.limits.retentionBytes))
     return lacking * log.bytes > limit * (log.last - log.base)
   }
 
