@@ -30,17 +30,21 @@ test('requests of a replaced session fail with NotAnswered, and later requests a
 
   first.kill()
   await until(() => requester.server === undefined, 'it is lost')
-  const second = await start(undefined, { listenPort: first.port })
+  // The requester finds the new cluster only once that has a responder, since a request before then goes unanswered.
+  const root = await start()
+  t.teardown(() => root.kill())
+  const newKettle = await join(t, { servers: addressOf(root) })
+  const again = newKettle.subscribe('kettle')
+  await again.ready
+  void (async () => {
+    for await (const request of again) newKettle.respond(request, { celsius: 96 }).catch(() => undefined)
+  })()
+  const second = await start(root, { listenPort: first.port })
   t.teardown(() => second.kill())
   const error = await unanswered
   t.true(error instanceof NotAnswered, String(error))
   t.is(String(error), 'NotAnswered: the request can no longer be answered: the session was replaced')
   t.deepEqual(warnings, ["the cluster has lost this session's messages: a new session begins"])
-  const again = kettle.subscribe('kettle')
-  await again.ready
-  void (async () => {
-    for await (const request of again) kettle.respond(request, { celsius: 96 }).catch(() => undefined)
-  })()
   t.is((await requester.request('kettle', {})).activity['celsius'], 96)
   await t.notThrowsAsync(between!)
 })
