@@ -5,6 +5,7 @@
 import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'
+import { TurnBudget } from '#dist/core/base/turn-budget.js'
 import { TurnChanges } from '#dist/core/base/turn-changes.js'
 import { ManualCore } from './support/manual-core.js'
 
@@ -14,6 +15,7 @@ function turnWithCounts() {
   const due = { atMs: undefined as number | undefined, linksAtMs: 50, isRetentionDue: false }
   const time = { nowMs: 0 }
   const turnChanges = new TurnChanges()
+  const turnBudget = new TurnBudget()
   const idle = new Proxy<Record<string, unknown>>(
     { size: 0, index: 0, applied: 0 },
     {
@@ -41,7 +43,7 @@ function turnWithCounts() {
     nextDeadlineMs: () => fanOut.atMs,
   }
   Object.assign(rest, {
-    ...{ time, turnChanges, housekeeping, fanOut },
+    ...{ time, turnChanges, turnBudget, housekeeping, fanOut },
     timedByTraffic: [fanOut],
     linkRouter: { tick: () => void counts.linkTicks++, nextDeadlineMs: () => due.linksAtMs },
     timed: [{ tick: () => void counts.ticks++, nextDeadlineMs: () => due.atMs }, fanOut],
@@ -57,7 +59,7 @@ function turnWithCounts() {
   turn.end()
   Object.assign(counts, { ticks: 0, ends: 0, linkTicks: 0 })
   fanOut.flushes = 0
-  return { turn, counts, due, time, turnChanges, housekeeping, fanOut }
+  return { turn, counts, due, time, turnChanges, turnBudget, housekeeping, fanOut }
 }
 
 test('an event-loop turn in which only a heartbeat is due runs no other periodic or end-of-turn work', (t) => {
@@ -164,4 +166,24 @@ test('a root sends an "everywhere" acknowledgement in the turn in which it learn
       (effect) => effect.type === 'send-to-client' && effect.command.command === 'ACTIVITY_ACK',
     ),
   )
+})
+
+test('work beyond the budget of one turn continues at once, in full turns', (t) => {
+  const { turn, counts, turnBudget } = turnWithCounts()
+  let taken = 0
+  const steps = (function* () {
+    while (++taken < 50) yield 1_000
+    return 'finished'
+  })()
+  for (const expected of [20, 40]) {
+    t.false(turnBudget.run(steps).done)
+    t.is(taken, expected)
+    turn.end()
+    t.is(turn.nextDeadlineMs(), 0)
+    turn.tick()
+  }
+  t.deepEqual(turnBudget.run(steps), { done: true, value: 'finished' })
+  turn.end()
+  t.like(counts, { ticks: 2, ends: 2 })
+  t.is(turn.nextDeadlineMs(), 50)
 })

@@ -9,6 +9,7 @@ import { createReplication } from './replication/create-replication.js'
 import type { ReplicationHost } from './replication/host.js'
 import { statusOf } from './status.js'
 import { Turn } from './turn.js'
+import { TurnBudget } from './base/turn-budget.js'
 import { TurnChanges } from './base/turn-changes.js'
 import { Self } from './base/self.js'
 import { ClientOutbox } from './broker/common/client-outbox.js'
@@ -36,6 +37,7 @@ export function createLayers(given: ServerOptions, platform: Platform) {
     random: new Random(options.seed),
     time: { nowMs: 0 },
     turnChanges,
+    turnBudget: new TurnBudget(),
     outbox,
   }
   const host = {} as ReplicationHost

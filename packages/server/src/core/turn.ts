@@ -91,6 +91,13 @@ export class Turn {
   }
 
   end(): void {
+    this.#runSteps()
+    if (!this.needs.turnBudget.refill()) return
+    this.needs.turnChanges.note()
+    this.#wantsAnother = true
+  }
+
+  #runSteps(): void {
     const { time, turnChanges, timed, timedByTraffic, retention, housekeeping, catchingUp } = this.needs
     const { membership, acknowledgements, persistence, leaving } = this.needs
     // Log group operations first: a session's shared subscription must come after the entry in which it joins the

@@ -2,6 +2,7 @@
 import type { Platform, Random } from '@jwp/protocol'
 import type { CoreOptions } from './options.js'
 import type { Self } from './self.js'
+import type { TurnBudget } from './turn-budget.js'
 import type { TurnChanges } from './turn-changes.js'
 import type { TurnTime } from './turn-time.js'
 
@@ -12,4 +13,5 @@ export interface Shared {
   readonly random: Random
   readonly time: TurnTime
   readonly turnChanges: TurnChanges
+  readonly turnBudget: TurnBudget
 }

@@ -1,0 +1,51 @@
+/**
+ * The one budget for work that can wait, so that no turn is long enough for a server to be taken for dead. A core has no
+ * clock, so each piece of work is charged an estimate of its CPU time, in microseconds.
+ *
+ * A component takes at least one step whenever it is called, so that none starves. A step should cost under a
+ * millisecond.
+ */
+
+/** Work in steps. Each `yield` gives the cost of the step that it ends; the state may change before the next one. */
+export type Steps<Result> = Generator<number, Result, void>
+
+/** A fifth of the limit of 100 ms per turn. The rest is for the turn's input, garbage collection and bad estimates. */
+const turnUs = 20_000
+
+export class TurnBudget {
+  #leftUs = turnUs
+  #hasDeferred = false
+
+  get isSpent(): boolean {
+    return this.#leftUs <= 0
+  }
+
+  spend(costUs: number): void {
+    this.#leftUs -= costUs
+  }
+
+  /** Call when work is left for lack of budget. A full turn, with all timers and housekeeping, then follows at once. */
+  defer(): void {
+    this.#hasDeferred = true
+  }
+
+  /** Takes steps while the budget lasts. If the result is not `done`, call again in the next turn. */
+  run<Result>(steps: Steps<Result>): IteratorResult<number, Result> {
+    for (;;) {
+      const step = steps.next()
+      if (step.done === true) return step
+      this.spend(step.value)
+      if (!this.isSpent) continue
+      this.defer()
+      return step
+    }
+  }
+
+  /** Ends a turn. @returns whether work was deferred in it */
+  refill(): boolean {
+    const hasDeferred = this.#hasDeferred
+    this.#leftUs = turnUs
+    this.#hasDeferred = false
+    return hasDeferred
+  }
+}
