@@ -44,6 +44,7 @@ export function reportOf(
       ({ server, column, medians, isFlat }) =>
         `${server}, ${column} in the third and fourth quarter: ${medians.map(number).join(', ')}${isFlat ? '' : ' (GROWS)'}`,
     ),
+    ...turnLines(run),
     machineLine(run),
     hasPassed ? 'PASSED' : 'FAILED',
   ]
@@ -98,6 +99,21 @@ function violationLines({ faults }: RunRecord, { violations }: Verdict): string[
         : []),
     ])
     return [`${number(found.length).padStart(9)}  ${kind}`, ...examples]
+  })
+}
+
+function turnLines({ samples }: RunRecord): string[] {
+  return [...new Set(samples.map(({ server }) => server))].sort().flatMap((server) => {
+    const turns = samples.flatMap((each) =>
+      each.server === server && each.turn !== undefined ? [{ ...each.turn, minute: each.minute }] : [],
+    )
+    if (turns.length === 0) return []
+    const { cpuMs, minute } = turns.reduce((a, b) => (b.cpuMs > a.cpuMs ? b : a))
+    const busyMs = Math.max(...turns.map((turn) => turn.busyMs))
+    return [
+      `${server}, longest turn: ${number(cpuMs)} ms of CPU time, seen in minute ${minute.toFixed(1)}; ` +
+        `${number(busyMs)} ms with waits and pauses`,
+    ]
   })
 }
 

@@ -10,6 +10,8 @@ export type Column = (typeof columns)[number]
 export type Sample = Readonly<Record<Column, number | null>> & {
   readonly server: string
   readonly minute: number
+  /** The longest turn of the minute before. Earlier releases do not report it. */
+  readonly turn?: { readonly cpuMs: number; readonly busyMs: number }
 }
 
 const mebibyte = 1_048_576
@@ -29,7 +31,12 @@ export class Sampler {
     this.#latest.set(host, { messages, minute })
     const rate = before === undefined ? NaN : (messages - before.messages) / (60 * (minute - before.minute))
     const rounded = (value: number): number | null => (value >= 0 ? Math.round(value * 100) / 100 : null)
+    const turn = {
+      cpuMs: Math.round(1_000 * valueOf('jwp_longest_turn_cpu_seconds')),
+      busyMs: Math.round(1_000 * valueOf('jwp_longest_turn_seconds')),
+    }
     return {
+      ...(turn.cpuMs >= 0 && { turn }),
       server: host.name,
       minute: rounded(minute)!,
       residentMiB: rounded(valueOf('process_resident_memory_bytes') / mebibyte),

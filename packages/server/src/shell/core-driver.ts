@@ -9,6 +9,7 @@ import { nodeAlarmClock, steadyUnixMs } from '@jwp/lines'
 import { MachineDriver, type Machine } from '@jwp/protocol'
 import { ServerCore, type ServerEffect, type ServerInput, type ServerOptions } from '@jwp/server/core'
 import { nodePlatform } from './platform.js'
+import { TurnMeter } from './turn-meter.js'
 
 /** If the wall clock and the monotonic clock have moved apart by this much, in milliseconds, the core is told. */
 const worthReportingMs = 1_000
@@ -35,6 +36,7 @@ const isSentByClient = (input: ServerInput) =>
 
 export class CoreDriver {
   readonly core: ServerCore
+  readonly meter = new TurnMeter()
   readonly #driver: MachineDriver<ServerInput, ServerEffect>
   /** How far the wall clock was ahead of the core's monotonic time, as last reported to the core. */
   #wallClockAheadMs = 0
@@ -76,11 +78,16 @@ export class CoreDriver {
         endInput: { type: 'turn-ended' },
         soon: handlers.soon,
         begins: () => {
+          this.meter.coreTurnBegan()
           this.#checkWallClock()
         },
-        ended: this.#flushLinks,
+        ended: () => {
+          this.#flushLinks()
+          this.meter.turnEnded()
+        },
       },
     })
+    this.meter.start()
   }
 
   readonly handle = (input: ServerInput): void => {
@@ -92,6 +99,7 @@ export class CoreDriver {
 
   stop(): void {
     this.#driver.stop()
+    this.meter.stop()
   }
 
   /** The monotonic clock stands still while the machine sleeps, and does not notice that the wall clock is set. */

@@ -41,6 +41,7 @@ export interface HttpServerNeeds extends Omit<OperatorServer, 'cluster' | 'reque
   /** The cluster's servers, including dead ones, so that pages served by any of them can fail over to this one. */
   readonly contacts: () => readonly Address[]
   readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
+  readonly longestTurn: () => ShellCounters['longestTurn']
   readonly machine: () => MachineFacts
   readonly refusals: RefusalLog
   readonly certificateExpiry: { addTo(registry: MetricsRegistry): MetricsRegistry }
@@ -180,7 +181,7 @@ export class HttpServer {
 
   /** @throws Error when the metrics library cannot be loaded. The next request tries again. */
   metrics(): MetricsRegistry {
-    const { core, clients, hashCounters, refusals } = this.server
+    const { core, clients, hashCounters, longestTurn, refusals } = this.server
     if (this.#metrics !== undefined) return this.#metrics
     this.#metrics = serverMetrics(
       () => ({
@@ -193,6 +194,7 @@ export class HttpServer {
           ...hashCounters(),
           events: this.#eventCounts,
           refusals,
+          longestTurn: longestTurn(),
         },
       }),
       () => this.cluster.run(core().queries.subscriberLag()),

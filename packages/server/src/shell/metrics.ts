@@ -7,6 +7,7 @@ import type { RefusalCounts } from './refusal-log.js'
 import { withAllEvents } from './event-counts.js'
 import { describeGroups } from './group-metrics.js'
 import { describeLag, LagSampler, type CountLag } from './lag-metrics.js'
+import type { TurnCost } from './turn-meter.js'
 
 export interface ShellCounters {
   readonly linesIn: number
@@ -20,6 +21,7 @@ export interface ShellCounters {
   /** The count of each logged event. */
   readonly events: ReadonlyMap<string, number>
   readonly refusals: RefusalCounts
+  readonly longestTurn: TurnCost
 }
 
 /** The values of one scrape, all read at the same moment. */
@@ -75,6 +77,7 @@ export function serverMetrics(read: () => Snapshot, countLag: CountLag): Metrics
     'protocol',
     () => now.counters.refusals.protocolErrors,
   )
+  describeTurns(figures)
   describeLog(figures)
   describeClients(figures)
   describeLag(registry, () => lag.latest)
@@ -163,6 +166,19 @@ function describeTree({ gauge }: Figures): void {
     ({ status }) => (status.times?.logMs ?? 0) / 1000,
   )
   gauge('jwp_blocked_links', 'Server links under backpressure', ({ figures }) => figures.blockedLinks)
+}
+
+function describeTurns({ gauge }: Figures): void {
+  gauge(
+    'jwp_longest_turn_seconds',
+    'Longest turn of the event loop in the last minute, including waits for a processor or the disk',
+    ({ counters }) => counters.longestTurn.busyMs / 1000,
+  )
+  gauge(
+    'jwp_longest_turn_cpu_seconds',
+    'Most CPU time that one turn of the event loop took in the last minute',
+    ({ counters }) => counters.longestTurn.cpuMs / 1000,
+  )
 }
 
 function describeLog({ gauge, counter }: Figures): void {

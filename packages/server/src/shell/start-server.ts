@@ -173,6 +173,7 @@ class ServerShell implements RunningServer {
       self: () => this.#self,
       contacts: () => this.#knownServers,
       hashCounters: () => ({ hashes: this.#hashing.computed, waitingHashes: this.#hashing.waiting }),
+      longestTurn: () => this.#driver.meter.longest,
       machine: () => this.#machine.facts(),
       clients: this.#clients,
       refusals: this.#refusals,
