@@ -1,4 +1,6 @@
 /** The history is converted from and to format 1 whole: after a crash, with a damaged index, and only if there is room. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import fs, {
   cpSync,
   existsSync,
@@ -13,7 +15,10 @@ import fs, {
   writeFileSync,
 } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import { getPriority } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { MemoryFiles, type FileWrite } from '@jwp/server/core/internal'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
@@ -32,10 +37,10 @@ import {
 
 const topicOf = (index: number): string => (index === 7 ? 'needle' : `t/${index % 3}`)
 
-async function oldFolder(t: ExecutionContext, count = 30): Promise<string> {
+async function oldFolder(t: ExecutionContext, count = 30, topicAt = topicOf): Promise<string> {
   const memory = new MemoryFiles()
   const source = new StoreUnderTest(memory)
-  source.add(range(1, count + 1).map((index) => messageAt(index, topicOf(index))))
+  source.add(range(1, count + 1).map((index) => messageAt(index, topicAt(index))))
   source.topics.markRemoved('gone', { index: 3, timestamp: 3 })
   await source.settle((write) => memory.write(write), { coverage: coverageUpTo(count), untracked: 2 })
   const path = newFolder(t)
@@ -132,6 +137,24 @@ test.serial('a migration of the history that lacks disk space is refused, and ch
   t.true(contents().join() === before.join() && existsSync(join(path, 'history', 'data.mdb')))
   await assertWhole(t, path, 5_000)
 })
+
+test.serial(
+  'the check before a migration keeps the priority of the server, and reports its progress',
+  async (t) => {
+    const path = await oldFolder(t, 12_000, (index) => `t/${index}`)
+    const script = fileURLToPath(import.meta.resolve('@jwp/server/check-history'))
+    const child = spawn(process.execPath, [script, join(path, 'history')])
+    const [lines, priorities] = [[] as string[], new Set<number>()]
+    createInterface(child.stdout).on('line', (line) => {
+      lines.push(line)
+      // The system may have forgotten a process that has ended.
+      if (existsSync(`/proc/${child.pid}`)) priorities.add(getPriority(child.pid))
+    })
+    await once(child, 'close')
+    t.regex(lines.join(), /^(progress,){8,}\{\}$/)
+    t.deepEqual([...priorities], [getPriority()])
+  },
+)
 
 test.serial('a corrupt index of format 1 is repaired before the migration', async (t) => {
   const path = await oldFolder(t)

@@ -14,11 +14,11 @@ export interface Verdict {
   readonly failure?: string
 }
 
-/** The check's minimum time limit, which grows with the file's size. It is far more than slow disks need. */
+/** The least time that a check may go without progress. It grows with the file's size, far beyond what slow disks need. */
 const minLimitMs = 120_000
 const limitMsPerMebibyte = 1_000
 
-const releaseLine = 'release'
+const progressLine = 'progress'
 
 /** Signals that end a process which follows a bad pointer. Any other signal was sent from outside. */
 const crashes = new Set<string | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE', 'SIGTRAP'])
@@ -38,14 +38,8 @@ export interface CheckProcess {
 /**
  * @param specifier the module to run
  * @param bytes the file's size, which determines the time limit
- * @param onRelease called when the child lets the server start before the check is complete; the time limit then ends
  */
-export function startCheck(
-  specifier: string,
-  argv: readonly string[],
-  bytes: number,
-  onRelease?: () => void,
-): CheckProcess {
+export function startCheck(specifier: string, argv: readonly string[], bytes: number): CheckProcess {
   const script = fileURLToPath(import.meta.resolve(specifier))
   const child = spawn(process.execPath, [script, ...argv], {
     stdio: ['pipe', 'pipe', 'ignore'],
@@ -63,9 +57,7 @@ export function startCheck(
   )
   createInterface(child.stdout).on('line', (line) => {
     if (line.startsWith('{')) reported = JSON.parse(line) as Verdict
-    if (line !== releaseLine) return
-    clearTimeout(limit)
-    onRelease?.()
+    if (line === progressLine) limit.refresh()
   })
   const verdict = new Promise<Verdict>((resolve) => {
     child.once('error', ({ message }) => resolve({ failure: `could not start: ${message}` }))
@@ -82,9 +74,9 @@ export function startCheck(
   return { verdict, kill }
 }
 
-/** Called in the child, to let the server start while the check continues. */
-export function releaseServer(): void {
-  writeSync(1, `${releaseLine}\n`)
+/** Called in the child. It restarts the time limit, so that a busy machine is not mistaken for an endless loop. */
+export function reportProgress(): void {
+  writeSync(1, `${progressLine}\n`)
 }
 
 /**

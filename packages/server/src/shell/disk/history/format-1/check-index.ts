@@ -1,9 +1,8 @@
 /** The child process that checks the whole history index; see `check-process.ts`. */
-import { setPriority } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { checkPages } from '../../check-pages.js'
-import { endCheck, releaseServer } from '../../check-process.js'
+import { endCheck, reportProgress } from '../../check-process.js'
 import { LmdbPages } from '../../lmdb-pages.js'
 import { probeWrite } from '../../probe-write.js'
 import { DamagedData, isDamage } from '../../record.js'
@@ -12,7 +11,7 @@ import { checkDirectory } from './index-directory.js'
 import { IndexTables, sparedTables, spareKey, tableNames, type Row, type TableName } from './index-tables.js'
 import { epochKeyOf, topicKeyOf } from './rows.js'
 
-const [folder, foregroundRows] = process.argv.slice(2)
+const [folder] = process.argv.slice(2)
 // Exit with the server, which closes our standard input when it ends.
 process.stdin.on('end', () => endCheck()).resume()
 
@@ -35,20 +34,13 @@ try {
         throw new DamagedData('its rows are out of order')
       previous = row[0]
       checkTwin(index, name, row)
-      if (++count === Number(foregroundRows)) {
-        releaseServer()
-        setPriority(10)
-      }
-      // Ends the read transaction, which would keep the server from reusing pages.
-      if (count % 4_096 === 0) await setImmediate().then(() => index.root.resetReadTxn())
+      if (++count % 4_096 !== 0) continue
+      reportProgress()
+      // Lets the end of the server be noticed.
+      await setImmediate()
     }
   }
-  // Hold a read transaction, so that the running server cannot reuse pages while they are checked. That is acceptable
-  // because the check is short.
-  const snapshot = index.snapshot()
   checkPages(new LmdbPages(path))
-  snapshot.release()
-  index.root.resetReadTxn()
   endCheck({})
 } catch (error) {
   const { message } = error as Error

@@ -8,16 +8,13 @@ import { DamagedData } from '../../record.js'
 const damagedFile = 'damaged'
 export const markerFiles = ['unchecked', damagedFile]
 
-/** The check has a time limit only until it has read this many rows. */
-const timedRows = 20_000
-
 /** Why the index cannot be used, or undefined if it can. */
 export async function checkIndex(folder: string): Promise<string | undefined> {
   if (existsSync(join(folder, damagedFile))) return readFileSync(join(folder, damagedFile), 'utf8')
   const bytes = statSync(join(folder, 'data.mdb'), { throwIfNoEntry: false })?.size ?? 0
   if (bytes === 0) return 'data.mdb is missing or empty'
   try {
-    return (await startCheck('@jwp/server/check-history', [folder, String(timedRows)], bytes).verdict).flaw
+    return (await startCheck('@jwp/server/check-history', [folder], bytes).verdict).flaw
   } catch (error) {
     return error instanceof DamagedData ? error.message : undefined
   }

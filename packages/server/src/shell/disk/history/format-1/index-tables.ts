@@ -1,5 +1,5 @@
 /** The LMDB tables of the history index, with checksummed rows. */
-import type { Database, RootDatabase, Transaction } from 'lmdb'
+import type { Database, RootDatabase } from 'lmdb'
 import { openEnvironment, reasonOf, type TablesOptions } from '../../environment.js'
 import { DamagedData } from '../../record.js'
 import { nameKey, seal, unseal } from './rows.js'
@@ -46,15 +46,11 @@ const maxPageRows = 32
 export class IndexTables {
   readonly root: RootDatabase
   readonly tables: Readonly<Record<TableName, Database<Buffer, Buffer>>>
-  /** The read transaction, if this object is a snapshot. */
-  readonly #at: { readonly transaction?: Transaction }
-  #isReleased = false
   #commits = 0
 
-  private constructor(root: RootDatabase, tables: IndexTables['tables'], transaction?: Transaction) {
+  private constructor(root: RootDatabase, tables: IndexTables['tables']) {
     this.root = root
     this.tables = tables
-    this.#at = transaction === undefined ? {} : { transaction }
   }
 
   static async open(folder: string, options: TablesOptions): Promise<IndexTables> {
@@ -69,21 +65,9 @@ export class IndexTables {
     }
   }
 
-  /** A view that later commits do not change. It must be released. */
-  snapshot(): IndexTables {
-    return new IndexTables(this.root, this.tables, this.root.useReadTransaction())
-  }
-
-  release(): void {
-    this.#isReleased = true
-    this.#at.transaction?.done()
-  }
-
   get(table: TableName, key: Buffer): Buffer | undefined {
-    return this.#reading(() => {
-      const value = this.tables[table].get(key, this.#at)
-      return value && unseal(key, value)
-    })
+    const value = this.tables[table].get(key)
+    return value && unseal(key, value)
   }
 
   /**
@@ -140,36 +124,29 @@ export class IndexTables {
    */
   #page(table: TableName, { start, end, reverse = false }: KeyRange, limit: number): Row[] {
     const sign = reverse ? -1 : 1
-    const options = { ...this.#at, ...(start && { start }), reverse, limit }
-    return this.#reading(() => {
-      const page: Row[] = []
-      let isEndOfTable = true
-      for (const { key, value } of this.tables[table].getRange(options)) {
-        const content = unseal(key, value)
-        if (start !== undefined && sign * key.compare(start) < 0) throw brokenOrder()
-        const isBeyond = end !== undefined && sign * key.compare(end) >= 0
-        if (isBeyond || page.push([key, content]) === limit) isEndOfTable = false
-        if (isBeyond) break
-      }
-      const isSought = start !== undefined && page[0]?.[0].equals(start) !== true
-      const before = isSought ? this.#firstKey(table, !reverse, start) : undefined
-      if (before !== undefined && sign * before.compare(start!) > 0) throw brokenOrder()
-      if (!isEndOfTable) return page
-      const [last, seen] = [this.#firstKey(table, !reverse), page.at(-1)?.[0] ?? before]
-      if (last === undefined ? seen !== undefined : seen?.equals(last) !== true) throw brokenOrder()
-      return page
-    })
+    const options = { ...(start && { start }), reverse, limit }
+    const page: Row[] = []
+    let isEndOfTable = true
+    for (const { key, value } of this.tables[table].getRange(options)) {
+      const content = unseal(key, value)
+      if (start !== undefined && sign * key.compare(start) < 0) throw brokenOrder()
+      const isBeyond = end !== undefined && sign * key.compare(end) >= 0
+      if (isBeyond || page.push([key, content]) === limit) isEndOfTable = false
+      if (isBeyond) break
+    }
+    const isSought = start !== undefined && page[0]?.[0].equals(start) !== true
+    const before = isSought ? this.#firstKey(table, !reverse, start) : undefined
+    if (before !== undefined && sign * before.compare(start!) > 0) throw brokenOrder()
+    if (!isEndOfTable) return page
+    const [last, seen] = [this.#firstKey(table, !reverse), page.at(-1)?.[0] ?? before]
+    if (last === undefined ? seen !== undefined : seen?.equals(last) !== true) throw brokenOrder()
+    return page
   }
 
   #firstKey(table: TableName, reverse: boolean, start?: Buffer): Buffer | undefined {
-    const options = { ...this.#at, ...(start && { start }), reverse, limit: 1 }
+    const options = { ...(start && { start }), reverse, limit: 1 }
     const [row] = [...this.tables[table].getRange(options)]
     if (row !== undefined) unseal(row.key, row.value)
     return row?.key
-  }
-
-  #reading<Result>(read: () => Result): Result {
-    if (this.#isReleased) throw new Error('the snapshot was released')
-    return read()
   }
 }
