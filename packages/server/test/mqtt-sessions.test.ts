@@ -146,6 +146,7 @@ function sender(
       send: (packet, { n }) => sent.push({ ...packet, waits: n > 0 } as (typeof sent)[number]),
       logProgress: () => ({ n: 1 }),
       isWithdrawn: () => false,
+      reportUnfit: () => undefined,
       isCommitted: () => false,
     },
     progress,

@@ -12,6 +12,7 @@ import {
 import { deadLetterIn, pooledBytes, readPayload } from '@jwp/protocol/internal'
 import { expiryUnixMsOf } from '../../broker/common/lifetime.js'
 import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
+import { fitProperties, isFit } from './fit-strings.js'
 import type { ApplicationMessage, QoS } from './packets.js'
 
 /** A stored message, decoded once for all its MQTT subscribers. */
@@ -27,6 +28,8 @@ export interface Stored {
   readonly expiresUnixMs: number | undefined
   readonly lifetimeSeconds?: number | undefined
   readonly session: string | undefined
+  /** What had a string that MQTT clients may reject. The properties are repaired, but such a topic cannot be sent. */
+  readonly unfit?: 'topic' | 'properties' | undefined
 }
 
 const nothing = new Uint8Array(0)
@@ -40,8 +43,11 @@ export function storedMessageAt(run: LogRun, k: number, index: LogIndex, platfor
   const body = run.bodyAt(k)
   const meta = metaOf(body, platform)
   const { qos = 2, props, ttl, session } = meta
-  const properties = props === undefined ? undefined : fromBase64(props)
+  const own = props === undefined ? undefined : fromBase64(props)
   const dead = deadLetterIn(meta)
+  const all =
+    dead === undefined ? own : withDetails(own, { ...dead, user: userOfLine(body, platform) }, platform)
+  const properties = all && fitProperties(all, platform)
   return {
     index,
     timestamp: run.firstTimestamp + k,
@@ -51,13 +57,11 @@ export function storedMessageAt(run: LogRun, k: number, index: LogIndex, platfor
     payload: run.retain === 'clear' ? nothing : readPayload(body, meta, platform, pooledBytes),
     qos: qos as QoS,
     isRetained: run.retain !== undefined,
-    properties:
-      dead === undefined
-        ? properties
-        : withDetails(properties, { ...dead, user: userOfLine(body, platform) }, platform),
+    properties,
     expiresUnixMs: expiryUnixMsOf(meta, run.firstTimestamp + k),
     lifetimeSeconds: ttl,
     session,
+    unfit: !isFit(run.topic!) ? 'topic' : properties === all ? undefined : 'properties',
   }
 }
 

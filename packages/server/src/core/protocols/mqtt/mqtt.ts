@@ -11,10 +11,11 @@ import type { Departure } from '../../broker/common/session-listener.js'
 import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
 import { DropLog } from './drop-log.js'
+import { storedMessagesOf } from './messages.js'
 import type { MqttNeeds, MqttServices } from './needs.js'
 import { reasons, type ClientPacket } from './packets.js'
 import { ProgressLog, sweepEveryMs } from './progress-log.js'
-import { overflowWarning, SessionWarnings } from './session-warnings.js'
+import { overflowWarning, SessionWarnings, unfitWarning } from './session-warnings.js'
 import { StaleInput } from './stale-input.js'
 import { Statistics } from './statistics.js'
 import { Watermark } from './watermark.js'
@@ -73,6 +74,7 @@ export class Mqtt implements Adapter {
     this.#needs = {
       ...needs,
       overflows: new SessionWarnings(needs, overflowWarning),
+      unfitMessages: new SessionWarnings(needs, unfitWarning),
       watermark: new Watermark(needs),
     }
     this.#progress = new ProgressLog(this.#needs, this.#connections)
@@ -211,7 +213,6 @@ export class Mqtt implements Adapter {
   }
 
   deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void {
-    const { outbox, wallClock } = this.#needs
     const batches = events.every(isBatch) ? events : events.filter(isBatch)
     if (batches.length === 0) return
     let sharing: ClientId[] | undefined
@@ -225,8 +226,18 @@ export class Mqtt implements Adapter {
         this.#wake(connection)
       }
     }
-    if (sharing !== undefined)
-      outbox.push({ type: 'mqtt-deliver', clients: sharing, batches, unixMs: wallClock.hybridMs })
+    if (sharing !== undefined) this.#deliverShared(sharing, batches)
+  }
+
+  #deliverShared(clients: readonly ClientId[], all: readonly MessageBatch[]): void {
+    const { outbox, platform, unfitMessages, wallClock } = this.#needs
+    const batches = all.filter((batch) => {
+      const messages = storedMessagesOf(batch, platform)
+      for (const message of messages) if (message.unfit !== undefined) unfitMessages.addUnfit(message)
+      return messages[0]!.unfit !== 'topic'
+    })
+    if (batches.length > 0)
+      outbox.push({ type: 'mqtt-deliver', clients, batches, unixMs: wallClock.hybridMs })
   }
 
   clientLeft({ id }: ClientState, departure: Departure): void {

@@ -16,7 +16,11 @@ export type MqttServices = Pick<Shared, 'turnChanges' | 'options' | 'platform' |
   Broker.PersistentSessionServices &
   Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect> }
 
-export type MqttNeeds = MqttServices & { readonly overflows: SessionWarnings; readonly watermark: Watermark }
+export type MqttNeeds = MqttServices & {
+  readonly overflows: SessionWarnings
+  readonly unfitMessages: SessionWarnings
+  readonly watermark: Watermark
+}
 
 export type MqttEffect =
   /** Encode and write these packets. */

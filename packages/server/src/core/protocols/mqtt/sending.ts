@@ -44,12 +44,13 @@ export interface SendingNeeds {
   isCommitted(pending: PendingEntry): boolean
   /** Whether the message has been purged, or the current ACLs deny it. */
   isWithdrawn(message: Stored): boolean
+  reportUnfit(message: Stored): void
 }
 
 /** A message of a shared subscription. Its group keeps track of it instead of the session's progress. */
 export interface Job {
   readonly share: object
-  settle(outcome: 'done' | 'returned' | 'too-large'): void
+  settle(outcome: 'done' | 'returned' | 'too-large' | 'unfit'): void
 }
 
 export interface Delivery extends Omit<Match, 'copies'> {
@@ -283,11 +284,13 @@ export class Sending {
         subscriptionIds,
       }
       const isTooLarge = maximumPacketSize < Infinity && publishLength(packet) > maximumPacketSize
-      if (isTooLarge || isWithdrawn || (!dup && (left ?? 0) < 0)) {
+      if (message.unfit !== undefined && !isWithdrawn) this.needs.reportUnfit(message)
+      const obstacle = message.unfit === 'topic' ? 'unfit' : isTooLarge ? 'too-large' : undefined
+      if (obstacle !== undefined || isWithdrawn || (!dup && (left ?? 0) < 0)) {
         if (dup) this.abandon(id)
         // Record an oversized message as done, or a later connection with a higher limit would get it out of order.
         if (isTooLarge && qos > 0 && this.#sent.length > 0) this.#sent.push({ ...next, state: 'done' })
-        next.job?.settle(isTooLarge && !isWithdrawn ? 'too-large' : 'done')
+        next.job?.settle(isWithdrawn ? 'done' : (obstacle ?? 'done'))
         continue
       }
       if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')

@@ -141,6 +141,10 @@ export class Session implements SendingNeeds {
     return timestamp <= policies.purgedUpTo(topic) || !readingRights.mayReadPast(this.client.id, topic, index)
   }
 
+  reportUnfit(message: Stored): void {
+    this.needs.unfitMessages.addUnfit(message)
+  }
+
   isCommitted({ n }: PendingEntry): boolean {
     return n <= this.needs.sessionOperations.committed
   }

@@ -22,7 +22,10 @@ import type { Job, Sending } from './sending.js'
  * do.
  */
 const maxCapacity = 64
-const tooLarge = "the message exceeds the MQTT client's maximum packet size"
+const obstacles = {
+  'too-large': "the message exceeds the MQTT client's maximum packet size",
+  unfit: 'the topic has a non-character, which MQTT clients are not sent',
+}
 
 export class Shares {
   /** The joined subscriptions. One that the client has unsubscribed from stays until its messages are acknowledged. */
@@ -180,8 +183,8 @@ export class Shares {
         message.isRetained &&
         !retained.wasOvertaken(message.topic, index)
       const settle: Job['settle'] = (outcome) => {
-        if (outcome !== 'too-large') membership.settle(first + k, outcome)
-        else if (hasAttempts) membership.settle(first + k, 'failed', tooLarge)
+        if (outcome === 'done' || outcome === 'returned') membership.settle(first + k, outcome)
+        else if (hasAttempts) membership.settle(first + k, 'failed', obstacles[outcome])
         else membership.settle(first + k, 'done')
       }
       this.sending.addJob(message, { qos, retain, subscriptionIds }, { share: membership, settle })

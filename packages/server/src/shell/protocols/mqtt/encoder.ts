@@ -1,6 +1,7 @@
 /** Encodes the server's packets. PUBLISH and its acknowledgements are written directly, since they are the hot path. */
 import { mqtt } from '@jwp/server/core'
 import { generate, writeToStream, type Packet } from 'mqtt-packet'
+import { fitText } from '../../../core/protocols/mqtt/fit-strings.js'
 import type { Decoder } from './decoder.js'
 import { property } from './packet-reader.js'
 import { topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
@@ -177,7 +178,7 @@ function inVersion5(packet: Control, maximumPacketSize: number): Packet {
   if (packet.type === 'pingresp') return { cmd: 'pingresp' }
   if ('reasons' in packet) return { cmd: packet.type, messageId: packet.id, granted: [...packet.reasons] }
   const { reason, info } = packet
-  const why = info === undefined ? {} : { reasonString: info }
+  const why = info === undefined ? {} : { reasonString: fitText(info) }
   if (packet.type === 'disconnect')
     return { cmd: 'disconnect', reasonCode: inDisconnect.get(reason) ?? reason, properties: why }
   const {
