@@ -1,7 +1,7 @@
 /**
  * The entry point of `npm run bench`; `--help` lists all benchmarks. By default it compares JWP with other brokers
  * (bench/peers/README.md). `own` measures JWP alone, and `growth` and `announcements` run in the simulator. Benchmarks
- * report figures, and have no performance thresholds.
+ * report figures, and only `stalls` has a performance threshold.
  */
 import { cpus } from 'node:os'
 import { runAnnouncements } from './announcements.js'
@@ -22,6 +22,7 @@ import { runQuotas } from './quotas.js'
 import { measureReconnect } from './reconnect.js'
 import { rehearsalUsage, runRehearsal } from './rehearsal/index.js'
 import { measureSilentCut } from './silent-cut.js'
+import { runStalls, stallsUsage } from './stalls/index.js'
 import { measureStorm } from './storm/index.js'
 import { drawSpreads, type Spread } from './spread.js'
 
@@ -53,7 +54,7 @@ npm run bench -- history [GB…]                      history on disk (default: 
 npm run bench -- full-log [ROW…] [--case WORD]      costs with a full log: ${fullLogRows.join(', ')}
 npm run bench -- scaling [WORD]                     CPU per request, by the number of topics and ACL rules
 npm run bench -- quotas [NAME…]                     the heap that one user can fill
-${rehearsalUsage}`
+${stallsUsage}${rehearsalUsage}`
 
 const argv = process.argv.slice(2)
 if (argv[0] === '--help' || argv[0] === '-h' || argv[0] === 'help') {
@@ -85,6 +86,7 @@ if (argv[0] === 'quotas') {
   await runQuotas(argv.slice(1))
   process.exit(0)
 }
+if (argv[0] === 'stalls') process.exit(await runStalls(argv.slice(1)))
 if (argv[0] === 'rehearsal') process.exit(await runRehearsal(argv.slice(1)))
 if (argv[0] === undefined || argv[0].startsWith('-')) process.exit(await runPeers(argv))
 if (argv[0] === 'peers') process.exit(await runPeers(argv.slice(1)))

@@ -1,0 +1,100 @@
+/**
+ * Preloaded into each server. It adds up the turns that the server measures, and reports them to the benchmark on a
+ * connection of its own, since a scrape would be part of the result.
+ */
+import { subscribe } from 'node:diagnostics_channel'
+import { Session, type Profiler } from 'node:inspector/promises'
+import { connect } from 'node:net'
+import { createInterface } from 'node:readline'
+
+export type ProbeRequest = 'begin' | 'begin-profile' | 'read' | 'end'
+
+export interface ProbeReport {
+  /** The main thread's CPU time since `begin`: of the longest turn, and of all turns. */
+  readonly longestMs: number
+  readonly totalMs: number
+  /** After `begin-profile` and `end`: the functions that took most of the longest turn, and of all turns. */
+  readonly profile?: { readonly longest: string; readonly total: string }
+}
+
+const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n)
+let [longestMs, totalMs, fromUs, toUs] = [0, 0, 0, 0]
+let session: Session | undefined
+let isConnected = false
+
+// The server's threads and helper processes load this file too, but have no turns.
+subscribe('jwp:turn', (turn) => {
+  const { cpuMs, busyMs } = turn as { cpuMs: number; busyMs: number }
+  totalMs += cpuMs
+  if (cpuMs > longestMs) [longestMs, fromUs, toUs] = [cpuMs, nowUs() - 1_000 * busyMs, nowUs()]
+  if (!isConnected) void serve()
+})
+
+async function serve(): Promise<void> {
+  isConnected = true
+  const port = Number(new URL(import.meta.url).searchParams.get('port'))
+  const socket = connect({ port, host: '127.0.0.1', noDelay: true }).unref()
+  socket.on('error', () => undefined).write(`${process.pid}\n`)
+  for await (const request of createInterface(socket))
+    socket.write(`${JSON.stringify(await answer(request as ProbeRequest))}\n`)
+}
+
+async function answer(request: ProbeRequest): Promise<ProbeReport> {
+  const report: ProbeReport = { longestMs, totalMs }
+  if (request === 'end' && session !== undefined) {
+    const [from, to] = [fromUs, toUs]
+    const { profile } = await session.post('Profiler.stop')
+    session.disconnect()
+    session = undefined
+    return { ...report, profile: { longest: topOf(profile, from, to), total: topOf(profile, 0, Infinity) } }
+  }
+  if (request === 'begin-profile') {
+    session = new Session()
+    session.connect()
+    await session.post('Profiler.enable')
+    await session.post('Profiler.start')
+  }
+  if (request.startsWith('begin')) {
+    // Let the turn that started the profiler end.
+    await new Promise((resolve) => setTimeout(resolve, 5))
+    ;[longestMs, totalMs] = [0, 0]
+  }
+  return report
+}
+
+/** The branches of the call tree that have a tenth of the samples in this time, with their percentages. */
+function topOf(
+  { nodes, samples = [], timeDeltas = [], startTime }: Profiler.Profile,
+  from: number,
+  to: number,
+): string {
+  const byId = new Map(nodes.map((node) => [node.id, node]))
+  const counts = new Map<number, number>()
+  let atUs = startTime
+  for (const [k, id] of samples.entries()) {
+    atUs += timeDeltas[k]!
+    if (atUs >= from && atUs <= to && byId.get(id)!.callFrame.functionName !== '(idle)')
+      counts.set(id, (counts.get(id) ?? 0) + 1)
+  }
+  const sum = (id: number): number => {
+    const count = (byId.get(id)!.children ?? []).reduce((all, child) => all + sum(child), counts.get(id) ?? 0)
+    counts.set(id, count)
+    return count
+  }
+  const all = sum(nodes[0]!.id)
+  const below = (id: number): string => {
+    const branches = (byId.get(id)!.children ?? [])
+      .filter((child) => counts.get(child)! > all / 10)
+      .map((child) => {
+        const name = byId.get(child)!.callFrame.functionName || '_'
+        const isAll = counts.get(child)! > 0.9 * counts.get(id)!
+        return `${name}${isAll ? '' : ` ${Math.round((100 * counts.get(child)!) / all)}%`}${below(child)}`
+      })
+    return branches.length === 0
+      ? ''
+      : branches.length === 1
+        ? ` > ${branches[0]}`
+        : ` > [${branches.join(' | ')}]`
+  }
+  return below(nodes[0]!.id).slice(3)
+}

@@ -1,0 +1,63 @@
+/** What happens without a request: timers, failures, and servers that join. */
+import { pause } from '../../processes.js'
+import { inParallel } from '../clients.js'
+import { counts, deviceLogin, text } from '../fill.js'
+import { secret, type Row, type Stage } from '../stage.js'
+
+const crowd = 10_000
+/** Longer than the grace periods of wills, room members and presence. */
+const graceMs = 12_000
+
+/** Connects a crowd to the root, and then ends the root or the connections. */
+const crowdRows = (who: string, connect: (stage: Stage, k: number) => Promise<unknown>): Row[] =>
+  Object.entries({
+    'lose their server': (stage: Stage) => stage.servers.failOver(),
+    'disconnect at once': (stage: Stage) => Promise.resolve(stage.closeClients()),
+  }).map(([what, end]) => ({
+    name: `Crowd: ${who} ${what}`,
+    isDestructive: true,
+    needsAll: true,
+    prepare: (stage) => inParallel(stage.scaled(crowd), (k) => connect(stage, k)),
+    run: (stage) => end(stage).then(() => pause(graceMs)),
+  }))
+
+export const clusterRows: readonly Row[] = [
+  { name: 'Nothing, for a second', run: () => pause(1_000) },
+  { name: 'Timers, for 65 s', run: () => pause(65_000) },
+  { name: 'Server: the root fails', needsAll: true, run: ({ servers }) => servers.failOver() },
+  { name: 'Server: an empty one joins', isDestructive: true, run: ({ servers }) => servers.join() },
+  {
+    name: 'Server: one restarts',
+    needsAll: true,
+    run: async ({ servers }) => {
+      await servers.kill(servers.ports.find((port) => port !== servers.rootPort)!)
+      await servers.revive()
+    },
+  },
+  {
+    name: 'Expiry: as many retained values as devices, at once',
+    isDestructive: true,
+    run: async (stage) => {
+      const client = await stage.json()
+      await client.publish(stage.scaled(counts.devices), (k) => ({
+        ...{ topic: `config/${k}`, retain: true, expirySeconds: 2 },
+        activity: { text },
+      }))
+      await pause(4_000)
+    },
+  },
+  ...crowdRows('devices with wills', (stage, k) =>
+    stage.mqtt({
+      ...deviceLogin(k),
+      properties: { sessionExpiryInterval: 2 },
+      will: { topic: `status/${k}`, payload: Buffer.from('gone'), retain: true },
+    }),
+  ),
+  ...crowdRows('users in rooms', async (stage, k) => {
+    const client = await stage.json({ username: `device-${k}`, secret })
+    await client.ask(
+      { command: 'JOIN_ROOM', id: 1, topic: `room/${k % 100}`, graceMs: 2_000 },
+      'ROOM_UPDATED',
+    )
+  }),
+]
