@@ -1,5 +1,6 @@
 /** MQTT inside TLS and secure WebSockets, on a server's usual port and on `--mqtt-port`. */
 import { execFile } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
@@ -91,4 +92,24 @@ test('--mqtt-plain admits MQTT in the clear on --mqtt-port, and nothing else', a
     '{"command":"LOGIN","username":"anonymous"}\n',
   ])
     t.regex(await text(connect(port, '127.0.0.1').end(words)), /speaks TLS only/)
+})
+
+test('large and small messages arrive whole and in order over TLS and WSS', async (t) => {
+  const authority = new TestAuthority()
+  t.teardown(() => authority.end())
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
+  const { port } = await cluster.startServer('a')
+  const payloads = [1_900_000, 1, 70_000, 1_000_000, 2].map((length) => randomBytes(length))
+  for (const scheme of ['mqtts', 'wss']) {
+    const options = { ca: readFileSync(authority.ca), reconnectPeriod: 0 }
+    const client = await connectAsync(`${scheme}://localhost:${port}`, options)
+    t.teardown(() => void client.end(true))
+    const received: Buffer[] = []
+    client.on('message', (_topic, payload) => received.push(payload))
+    await client.subscribeAsync(scheme, { qos: 1 })
+    await Promise.all(payloads.map((payload) => client.publishAsync(scheme, payload, { qos: 1 })))
+    await eventually('the messages', () => received.length === payloads.length)
+    t.true(received.every((payload, k) => payload.equals(payloads[k]!)))
+  }
 })

@@ -20,6 +20,7 @@ import {
   readModifiedUtf8ClientLine,
   readUtf8ClientLine,
 } from './parse-json.js'
+import { sliceBytes, SlicedOutput } from './sliced-output.js'
 import { certificateOf, hostOf, reachedAtOf, type PeerCertificate } from './socket-facts.js'
 import type { TurnReader, TurnShare } from './turn-share.js'
 import { WriteUtfSplitter } from './write-utf-splitter.js'
@@ -127,6 +128,8 @@ export class LineConnection implements TurnReader {
   readonly #turns: TurnShare | undefined
   readonly #onError: LineConnectionOptions['onError']
   readonly #framing: LineFraming | undefined
+  /** Set while a long buffer is being written in slices. All later output waits behind it. */
+  #sliced: SlicedOutput | undefined
   /** Received chunks that have not been unframed yet. */
   #framed: Buffer[] = []
   /** Received chunks that have not been split into lines yet. */
@@ -184,6 +187,9 @@ export class LineConnection implements TurnReader {
       this.#onSocketClosed(!this.#hasEnded)
     })
     socket.on('drain', () => {
+      this.#sliced?.flush()
+      if (this.#sliced?.waitingBytes === 0) this.#sliced = undefined
+      if (this.#sliced !== undefined) return
       if (this.#isChoked) {
         this.#isChoked = false
         this.#dispatch()
@@ -200,7 +206,7 @@ export class LineConnection implements TurnReader {
 
   /** Bytes written that the kernel has not accepted yet. */
   get unsentBytes(): number {
-    return this.#socket.writableLength
+    return this.#socket.writableLength + (this.#sliced?.waitingBytes ?? 0)
   }
 
   /**
@@ -224,12 +230,20 @@ export class LineConnection implements TurnReader {
   /** Writes encoded, newline-terminated lines. The buffer is not copied, so do not change it afterwards. */
   write(lines: Uint8Array): void {
     if (this.#closed) return
-    this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines))
-    const unsentBytes = this.#socket.writableLength
+    if (lines.length > sliceBytes && this.#takesSlices)
+      this.#sliced ??= new SlicedOutput(this.#socket, this.#framing)
+    if (this.#sliced !== undefined) this.#sliced.write(lines)
+    else this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines))
+    const { unsentBytes } = this
     if (unsentBytes > maxUnsentMarks * this.#highWaterBytes) this.#isChoked = true
     if (this.#blocked || unsentBytes <= this.#highWaterBytes) return
     this.#blocked = true
     this.onBlocked?.()
+  }
+
+  /** Whether the socket copies its output. A WebSocket message of lines must not be cut, but one of MQTT may be. */
+  get #takesSlices(): boolean {
+    return this.dialect === 'mqtt' && (this.#framing !== undefined || 'encrypted' in this.#socket)
   }
 
   writeCommand(command: object): void {
@@ -265,6 +279,7 @@ export class LineConnection implements TurnReader {
     this.#closed = true
     this.#forgetUnread()
     clearTimeout(this.#halfOpenTimer)
+    this.#sliced?.flush(true)
     if (this.#framing !== undefined) this.#socket.write(this.#framing.farewell())
     endSoon(this.#socket, this.#lingerMs)
     // Keep reading, or the kernel would answer the peer's next line with a reset, which could discard our final output.
@@ -273,6 +288,7 @@ export class LineConnection implements TurnReader {
 
   /** Closes immediately, dropping any output that the kernel has not accepted. */
   destroy(): void {
+    this.#sliced = undefined
     this.close()
     this.#socket.destroy()
   }

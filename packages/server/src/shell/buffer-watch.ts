@@ -12,6 +12,9 @@ const checkEveryMs = 500
 const maxInputBytesOf = ({ dialect }: ClientConnection): number =>
   dialect === 'mqtt' ? maxMqttPacketBytes : maxFinishedLineBytes
 
+/** How many connections are sent a buffer at once, or the buffer itself if others may be sent it at any time. */
+export type Sharers = number | Uint8Array
+
 interface Upload {
   /** The connection's `readBytes` at its previous message, which identifies this one. */
   readonly after: number
@@ -25,6 +28,8 @@ export class BufferWatch {
    * Each connection's share of its queued output buffers, in bytes. One buffer may be queued for several connections.
    */
   readonly #queued = new WeakMap<ClientConnection, number>()
+  /** The queued buffers that are not in `#queued`, oldest first. Their sharers are counted at each check. */
+  readonly #shared = new WeakMap<ClientConnection, Uint8Array[]>()
   /** How much had been read when a connection last completed a message. */
   readonly #handled = new WeakMap<ClientConnection, number>()
   readonly #uploads = new WeakMap<ClientConnection, Upload>()
@@ -55,14 +60,23 @@ export class BufferWatch {
   }
 
   /** @param unsentBefore the connection's `unsentBytes` before the write */
-  wrote(client: ClientId, connection: ClientConnection, unsentBefore: number, sharers: number): void {
+  wrote(client: ClientId, connection: ClientConnection, unsentBefore: number, sharers: Sharers): void {
     const more = connection.unsentBytes - unsentBefore
     if (more <= 0) return
-    this.#queued.set(
-      connection,
-      (unsentBefore === 0 ? 0 : (this.#queued.get(connection) ?? 0)) + more / sharers,
-    )
+    const own = typeof sharers === 'number' ? more / sharers : 0
+    this.#queued.set(connection, (unsentBefore === 0 ? 0 : (this.#queued.get(connection) ?? 0)) + own)
+    if (typeof sharers !== 'number')
+      this.#shared.set(connection, [...this.#unsentShared(connection), sharers])
     this.watch(client)
+  }
+
+  /** Forgets the shared buffers that the connection has certainly sent. @returns the others */
+  #unsentShared(connection: ClientConnection): readonly Uint8Array[] {
+    const buffers = this.#shared.get(connection) ?? []
+    let [from, bytes] = [buffers.length, 0]
+    while (from > 0 && bytes < connection.unsentBytes) bytes += buffers[--from]!.length
+    buffers.splice(0, from)
+    return buffers
   }
 
   #check(): void {
@@ -72,6 +86,12 @@ export class BufferWatch {
     }
     const buffers: [ClientId, number][] = []
     let total = 0
+    const sharers = new Map<Uint8Array, number>()
+    for (const client of this.#watched) {
+      const connection = this.connections.get(client)
+      for (const buffer of connection === undefined ? [] : this.#unsentShared(connection))
+        sharers.set(buffer, (sharers.get(buffer) ?? 0) + 1)
+    }
     for (const client of this.#watched) {
       const connection = this.connections.get(client)
       if (connection === undefined) {
@@ -80,7 +100,9 @@ export class BufferWatch {
       }
       const { unsentBytes, readBytes = 0 } = connection
       const input = Math.min(maxInputBytesOf(connection), readBytes - (this.#handled.get(connection) ?? 0))
-      const bytes = input + (unsentBytes === 0 ? 0 : Math.min(unsentBytes, this.#queued.get(connection) ?? 0))
+      let queued = this.#queued.get(connection) ?? 0
+      for (const buffer of this.#shared.get(connection) ?? []) queued += buffer.length / sharers.get(buffer)!
+      const bytes = input + Math.min(unsentBytes, queued)
       if (bytes > 0) buffers.push([client, bytes])
       // Keep watching a paused socket, since its read buffer can fill without any event.
       else if (connection.isReading !== false) this.#watched.delete(client)

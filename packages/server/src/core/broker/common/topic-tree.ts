@@ -48,8 +48,11 @@ export class TopicTree<Value> {
     prune(this.#root, name.split('/'), 0)
   }
 
-  /** In a tree of topics: the values of those that match, in no particular order. */
-  *matching(filter: string): Generator<Value> {
+  /**
+   * In a tree of topics: the values of those that match, in no particular order.
+   * @param visited counts the nodes that the search passes
+   */
+  *matching(filter: string, visited = { count: 0 }): Generator<Value> {
     const keys = filter.split('/')
     // Siblings are taken one by one, so that a caller who stops early has not paid for all of them.
     const open: [Iterator<Node<Value>>, number][] = [[[this.#root].values(), 0]]
@@ -59,6 +62,7 @@ export class TopicTree<Value> {
         open.pop()
         continue
       }
+      visited.count++
       let [, k] = top
       for (const level of keys[k] === '#' ? noLevels : levelsOf(node)) {
         if (keys[k] === '#') break

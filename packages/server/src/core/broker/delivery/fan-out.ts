@@ -19,6 +19,8 @@ export class FanOut {
   #nextDeliveryMs = 0
   /** The applied index at the previous delivery. */
   #appliedBefore = 0
+  /** Where in the list of streams the next delivery begins, so that those left for lack of budget come first. */
+  #start = 0
 
   constructor(private readonly needs: FanOutNeeds) {}
 
@@ -28,7 +30,7 @@ export class FanOut {
   }
 
   flush(): void {
-    const { log, commit, time, options, streams, replays, reader, control } = this.needs
+    const { log, commit, time, options, streams, replays, reader, control, turnBudget } = this.needs
     this.#hasMore = false
     streams.forgetSettledTimes()
     if (options.timing.deliverEveryMs > 0) {
@@ -41,9 +43,24 @@ export class FanOut {
     streams.splitOffLagging(log.base)
     streams.splitOffSmallWindows(commit.applied)
     reader.beginTurn()
-    for (const stream of [...streams.all]) {
+    const all = [...streams.all]
+    const start = this.#start
+    this.#start = 0
+    let backlogs: 'none' | 'some read' | 'some left' = 'none'
+    for (let k = 0; k < all.length; k++) {
+      const stream = all[(start + k) % all.length]!
       if (streams.isStuck(stream)) continue
       if (stream.isListDue) control.sendOnline(stream)
+      // A fleet that resumes has a backlog per device.
+      const isBacklog =
+        stream.cursor < Math.min(this.#appliedBefore, commit.applied) && stream.clients.size === 1
+      if (isBacklog && backlogs !== 'none' && turnBudget.isSpent) {
+        if (backlogs === 'some read') this.#start = (start + k) % all.length
+        backlogs = 'some left'
+        this.#hasMore = true
+        continue
+      }
+      if (isBacklog) backlogs = 'some read'
       if (stream.cursor < commit.applied) {
         const canContinue = reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
         stream.times.wrote(stream.cursor, time.nowMs)

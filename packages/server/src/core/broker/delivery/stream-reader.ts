@@ -285,6 +285,8 @@ export class StreamReader implements LogProjection {
       backlog.take(stream.cursor - passed)
     }
     writer.write(stream, buffer)
+    // The reader holds what it has read last. A fleet's readers must not each keep a large message until their next step.
+    if (bytes > 2 * historyBytes) this.#backlogs.delete(stream)
     return !backlog.isWaiting
   }
 

@@ -74,6 +74,9 @@ interface Step {
 
 /** Counted per row, so that the size limit also holds for small messages. */
 const rowOverheadBytes = 256
+/** A search that passes this many topics is worth keeping. */
+const longSearch = 256
+const maxSearches = 8
 
 export const retainedTable: StoredTable<RetainedRow> = {
   name: 'retained',
@@ -98,6 +101,8 @@ export class Retained implements TableProjection {
   #orders = 0
   /** An index of the topics that have a retained message, for matching filters. */
   #tree = new TopicTree<string>()
+  /** The results of the latest long searches, until the table changes. A fleet's devices subscribe to the same filters. */
+  readonly #searches = new Map<string, readonly RetainedRow[]>()
   #changes = 0
   #settled: LogIndex = 0
   /**
@@ -190,9 +195,20 @@ export class Retained implements TableProjection {
     return ((this.#rows.get(topic) ?? this.needs.clears.rows.get(topic))?.index ?? index) < index
   }
 
-  /** The retained messages that match the filter, in log order. */
-  matching(filter: string): RetainedRow[] {
-    return [...this.#rowsMatching(filter)].sort((a, b) => a.index - b.index)
+  /**
+   * The retained messages that match the filter, in log order.
+   * @param spend is told the search's CPU time, in microseconds
+   */
+  matching(filter: string, spend?: (costUs: number) => void): readonly RetainedRow[] {
+    const known = this.#searches.get(filter)
+    if (known !== undefined) return known
+    const visited = { count: 0 }
+    const rows = [...this.#rowsMatching(filter, visited)].sort((a, b) => a.index - b.index)
+    spend?.(visited.count / 8 + rows.length / 2)
+    if (visited.count < longSearch) return rows
+    if (this.#searches.size >= maxSearches) this.#searches.clear()
+    this.#searches.set(filter, rows)
+    return rows
   }
 
   /**
@@ -400,8 +416,8 @@ export class Retained implements TableProjection {
     this.#put(index, topic, row)
   }
 
-  *#rowsMatching(filter: string): Generator<RetainedRow> {
-    for (const topic of this.#tree.matching(filter)) yield this.#rows.get(topic)!
+  *#rowsMatching(filter: string, visited?: { count: number }): Generator<RetainedRow> {
+    for (const topic of this.#tree.matching(filter, visited)) yield this.#rows.get(topic)!
   }
 
   /** The matching rows in log order, or undefined if so many match that a pausable scan is better than sorting them. */
@@ -418,6 +434,7 @@ export class Retained implements TableProjection {
     this.#undone.delete(topic)
     if (row === before) return
     this.#changes++
+    if (this.#searches.size > 0) this.#searches.clear()
     this.#steps.push({ index, topic, row, before })
     const isSameOwner = this.#count(row, 1) === this.#count(before, -1)
     // Release only as much of the topic's reserved quota as this message uses, since a larger message may still be in
@@ -448,6 +465,7 @@ export class Retained implements TableProjection {
     for (const [topic, row] of rows) if (this.#rows.get(topic) !== row) this.#count(detachLine(row), 1)
     this.#rows = rows
     this.#orders++
+    this.#searches.clear()
     this.#tree = new TopicTree()
     for (const topic of rows.keys()) this.#tree.set(topic, topic)
   }

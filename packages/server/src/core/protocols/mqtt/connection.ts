@@ -15,6 +15,7 @@ import { Fifo } from './fifo.js'
 import { InputBacklog } from './input-backlog.js'
 import { isRequest } from './is-request.js'
 import type { MqttNeeds } from './needs.js'
+import { costsUs } from './pace.js'
 import {
   reasons,
   type Acknowledgement,
@@ -85,6 +86,8 @@ export class Connection {
   #isQueued = false
   /** Whether `advance` must run the session: something other than a publish has happened, or the session is waiting. */
   isSessionDue = true
+  /** The last `advance` sent nothing, because the turn's budget was spent. */
+  isPostponed = false
 
   /** @param isSessionBusy whether a connection to this server holds that session, and has input waiting */
   constructor(
@@ -225,13 +228,16 @@ export class Connection {
    * returns that entry instead.
    */
   advance(isIsolated: boolean): boolean | PendingEntry {
-    const { sessionOperations, readFlow, streams, outbox } = this.needs
+    const { sessionOperations, readFlow, streams, outbox, pace } = this.needs
+    this.isPostponed = false
     if (this.isSessionDue) this.#prepare()
     const { session, client } = this
     if (this.#isOver || session === undefined) return !this.#isOver && this.connecting !== undefined
     const { committed } = sessionOperations
     let packets: ServerPacket[] | undefined
-    if (this.isSessionDue) {
+    this.isPostponed = !pace.mayWork
+    if (this.isPostponed) session.sending.endTurn()
+    else if (this.isSessionDue) {
       const isWaiting = session.advance() || this.#deferred.length > 0
       packets = takeCommitted(session.outgoing, committed, undefined)
       // Sent packets stay in memory until the end of this event-loop turn, so a large batch counts against the user's
@@ -242,8 +248,12 @@ export class Connection {
     }
     const isWaiting = this.isSessionDue
     const { replies } = this.#receiving!
-    if (!isIsolated || !session.isPersistent) packets = takeCommitted(replies, committed, packets)
-    if (packets !== undefined) outbox.push({ type: 'mqtt-send', client: client.id, packets })
+    if (!this.isPostponed && (!isIsolated || !session.isPersistent))
+      packets = takeCommitted(replies, committed, packets)
+    if (packets !== undefined) {
+      outbox.push({ type: 'mqtt-send', client: client.id, packets })
+      pace.spend(costsUs.writing(packets.length, packets.reduce(addPayloadBytes, 0)))
+    }
     // Stop reading from the client while too many replies wait for their log entries to commit, or for the client to
     // read them.
     const isPiledUp = replies.length + (isWaiting ? session.outgoing.length : 0) > 2 * receiveMaximum
@@ -583,6 +593,9 @@ export class Connection {
 const readsRetained = (packet: Request): boolean =>
   packet.type === 'subscribe' &&
   packet.subscriptions.some(({ filter, retainHandling }) => retainHandling !== 2 && !isShared(filter))
+
+const addPayloadBytes = (sum: number, packet: ServerPacket): number =>
+  packet.type === 'publish' ? sum + packet.payload.length + (packet.properties?.length ?? 0) : sum
 
 function takeCommitted(
   queue: Fifo<readonly [ServerPacket, PendingEntry]>,

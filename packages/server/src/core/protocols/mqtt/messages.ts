@@ -32,6 +32,9 @@ export interface Stored {
   readonly unfit?: 'topic' | 'properties' | undefined
 }
 
+/** From this size on, a message is decoded once for all sessions, and its payload is not copied for each. */
+export const largeBytes = 32_768
+
 const nothing = new Uint8Array(0)
 
 export const storedMessagesOf = encodeOnce(({ run, first }: MessageBatch, platform): Stored[] => {

@@ -10,9 +10,11 @@ import type { ClientView } from '../../broker/common/client-view.js'
 import type { Departure } from '../../broker/common/session-listener.js'
 import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
+import { Decoding } from './decoding.js'
 import { DropLog } from './drop-log.js'
-import { storedMessagesOf } from './messages.js'
+import { largeBytes, storedMessagesOf } from './messages.js'
 import type { MqttNeeds, MqttServices } from './needs.js'
+import { costsUs, Pace } from './pace.js'
 import { reasons, type ClientPacket } from './packets.js'
 import { ProgressLog, sweepEveryMs } from './progress-log.js'
 import { overflowWarning, SessionWarnings, unfitWarning } from './session-warnings.js'
@@ -31,6 +33,9 @@ const stallMs = 500
  */
 const maxAcceptedPerTurn = 128
 
+/** Queueing fewer messages than this for a session costs less than reading them again in a later turn. */
+const leastPostponed = 16
+
 const isBatch = (event: StreamItem): event is MessageBatch => event.run !== undefined
 
 export class Mqtt implements Adapter {
@@ -47,6 +52,8 @@ export class Mqtt implements Adapter {
   readonly #parked = new Map<Connection, number>()
   /** No connection in `#parked` waits for an entry with a lower sequence number than this. */
   #firstAwaited = Infinity
+  /** The connections for which the budget did not suffice, in the order in which they are served. */
+  readonly #postponed = new Set<Connection>()
   readonly #changedKeys = new Set<string>()
   readonly #beforeConnack = new Usage()
   #isAfterSnapshot = false
@@ -63,7 +70,7 @@ export class Mqtt implements Adapter {
   #knownNames = 0
   /** The applied index at the end of the last turn. */
   #applied: LogIndex = 0
-  /** Another turn is needed at once, because a delivery stream was started or unpaused after this turn's delivery. */
+  /** Another turn is needed at once, because work was postponed, or a stream was started or unpaused after delivery. */
   hasMore = false
   readonly statistics: Statistics
   readonly drops: DropLog
@@ -71,8 +78,11 @@ export class Mqtt implements Adapter {
   readonly #staleInput: StaleInput
 
   constructor(needs: MqttServices) {
+    const pace = new Pace(needs.turnBudget)
     this.#needs = {
       ...needs,
+      pace,
+      decoding: new Decoding(needs, pace),
       overflows: new SessionWarnings(needs, overflowWarning),
       unfitMessages: new SessionWarnings(needs, unfitWarning),
       watermark: new Watermark(needs),
@@ -215,16 +225,27 @@ export class Mqtt implements Adapter {
   deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void {
     const batches = events.every(isBatch) ? events : events.filter(isBatch)
     if (batches.length === 0) return
+    const { pace } = this.#needs
+    const { first } = batches[0]!
+    let [count, bytes] = [0, 0]
+    for (const { run } of batches) [count, bytes] = [count + run.count, bytes + run.byteLength]
+    // For reading them, which a backlog does from the disk.
+    pace.spend(costsUs.reading(bytes))
+    // Shared packets are all written in this turn, whereas a session's queue can wait. For large messages the queue
+    // is as cheap.
+    const areLarge = bytes >= count * largeBytes
     let sharing: ClientId[] | undefined
     for (const client of clients) {
       const connection = this.#connections.get(client)!
       const session = connection.session!
-      if (connection.takesAnySize && session.takesShared(batches[0]!.first))
+      if (connection.takesAnySize && session.takesShared(first) && !areLarge) {
         sharing = appended(sharing, client)
-      else {
-        session.deliver(batches)
-        this.#wake(connection)
+        pace.spend(costsUs.writing(0, bytes))
+        continue
       }
+      const mustWait = count >= leastPostponed && clients.length > 1 && !pace.mayWork
+      if (!mustWait || !session.queueing.postpone(first)) session.deliver(batches)
+      this.#wake(connection)
     }
     if (sharing !== undefined) this.#deliverShared(sharing, batches)
   }
@@ -249,6 +270,7 @@ export class Mqtt implements Adapter {
     this.#connections.delete(id)
     this.#active.delete(connection)
     this.#parked.delete(connection)
+    this.#postponed.delete(connection)
     this.#timeouts.delete(connection)
     this.#guests.delete(connection)
     this.#progress.left(connection)
@@ -274,33 +296,55 @@ export class Mqtt implements Adapter {
     this.#checkNames()
     if (this.#isAfterSnapshot || this.#changedKeys.size > 0) this.#checkHolders()
     this.#staleInput.flush()
-    const isIsolated = this.#needs.isolation.holdsAcknowledgements
-    this.#isIsolated = isIsolated
+    this.#isIsolated = this.#needs.isolation.holdsAcknowledgements
     this.#wakeParked()
+    const { pace } = this.#needs
+    // New work comes first, so that other clients do not wait for a fleet's download. Each kind gets at least a step.
+    pace.beginStep()
     let accepted = 0
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
-      if (wasConnecting && accepted >= maxAcceptedPerTurn) continue
-      const wasDue = connection.isSessionDue
-      const awaited = connection.advance(isIsolated)
-      const session = connection.isOver ? undefined : connection.session
-      const canContinue = wasDue && session !== undefined && (session.queueing.regulate() || wasConnecting)
-      if (session !== undefined) this.#timeouts.lower(connection, connection.keepAliveIfPaused())
-      if (wasDue) this.#progress.note(connection)
+      if (wasConnecting && (accepted >= maxAcceptedPerTurn || (accepted > 0 && !pace.mayWork))) continue
+      this.#advance(connection)
+      if (wasConnecting && !connection.isOver && connection.session !== undefined) accepted++
+    }
+    pace.beginStep()
+    for (const connection of this.#postponed) {
+      if (!pace.mayWork) break
+      this.#advance(connection)
+    }
+    this.hasMore ||= this.#postponed.size > 0
+    pace.beginStep()
+  }
+
+  #advance(connection: Connection): void {
+    const wasConnecting = connection.session === undefined
+    const wasDue = connection.isSessionDue
+    const awaited = connection.advance(this.#isIsolated)
+    const session = connection.isOver ? undefined : connection.session
+    const canContinue = wasDue && session !== undefined && (session.queueing.regulate() || wasConnecting)
+    if (session !== undefined) this.#timeouts.lower(connection, connection.keepAliveIfPaused())
+    if (wasDue) this.#progress.note(connection)
+    if (connection.isPostponed) {
+      this.#active.delete(connection)
+      this.#postponed.add(connection)
+    } else {
+      const wasPostponed = this.#postponed.size > 0 && this.#postponed.delete(connection)
       if (typeof awaited === 'object') this.#park(connection, awaited.n)
       else if (!awaited) this.#active.delete(connection)
-      this.hasMore ||= canContinue
-      if (!wasConnecting) continue
-      if (session !== undefined) accepted++
-      connection.checkName()
-      this.#schedule(connection)
+      else if (wasPostponed) this.#active.add(connection)
     }
+    this.hasMore ||= canContinue
+    if (!wasConnecting) return
+    connection.checkName()
+    this.#schedule(connection)
   }
 
   tick(): void {
     const { time, draining } = this.#needs
     const { nowMs } = time
     this.statistics.tick()
+    this.#needs.decoding.forgetOld()
     if (nowMs < this.#nextSweepMs) return
     // After a process stall, skip the timeouts, since clients' input may still be unread in their sockets.
     const wasLate = nowMs - this.#nextSweepMs > stallMs

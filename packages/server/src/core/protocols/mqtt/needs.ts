@@ -4,12 +4,14 @@ import type { Shared } from '../../base/shared.js'
 import type { ClientOutput } from '../../broker/common/client-outbox.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
 import type * as Broker from '../../broker/services.js'
+import type { Decoding } from './decoding.js'
+import type { Pace } from './pace.js'
 import type { SessionWarnings } from './session-warnings.js'
 import type { ServerPacket } from './packets.js'
 import type { Watermark } from './watermark.js'
 
 /** What the lower layers provide. */
-export type MqttServices = Pick<Shared, 'turnChanges' | 'options' | 'platform' | 'time'> &
+export type MqttServices = Pick<Shared, 'turnBudget' | 'turnChanges' | 'options' | 'platform' | 'time'> &
   Broker.ClientServices &
   Broker.PublishServices &
   Broker.StreamServices &
@@ -17,6 +19,8 @@ export type MqttServices = Pick<Shared, 'turnChanges' | 'options' | 'platform' |
   Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect> }
 
 export type MqttNeeds = MqttServices & {
+  readonly pace: Pace
+  readonly decoding: Decoding
   readonly overflows: SessionWarnings
   readonly unfitMessages: SessionWarnings
   readonly watermark: Watermark

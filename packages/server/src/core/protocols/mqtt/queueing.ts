@@ -7,8 +7,9 @@ import type { MessageBatch } from '../../broker/common/stream-event.js'
 import { heapCosts, type Assignment } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
-import { isLiveOnly, storedMessageAt, storedMessagesOf, type Stored } from './messages.js'
+import { isLiveOnly, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
+import { costsUs } from './pace.js'
 import type { QoS } from './packets.js'
 import { minWindow, type Sending } from './sending.js'
 import type { Match } from './subscriptions.js'
@@ -84,15 +85,16 @@ export class Queueing {
     batches: readonly MessageBatch[],
     matchOf: (message: Stored, batch: MessageBatch) => Match | undefined,
   ): void {
-    const { streams, platform } = this.needs
+    const { streams, decoding, pace } = this.needs
     if (this.#stoppedAt !== undefined) return
     // Ignore the quota for a single message to an idle client. Also ignore it while the stream is skipping duplicates
     // after a log truncation: reaching the quota rewinds the stream, which would then deliver those duplicates.
     const isSingle = batches.length === 1 && batches[0]!.run.count === 1 && this.isIdle
     this.#bytesLeft = isSingle || streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaLeft
     const most = this.#bytesLeft === Infinity ? Infinity : holdAt
-    batches: for (const batch of batches)
-      for (const message of storedMessagesOf(batch, platform)) {
+    batches: for (const batch of batches) {
+      pace.spend(costsUs.queueing(batch.run.count))
+      for (const message of decoding.messagesOf(batch)) {
         const match = matchOf(message, batch)
         if (match === undefined) continue
         if (!this.#queueRetainedUpTo(message.index - 1, most) || !this.#canQueue) {
@@ -102,7 +104,15 @@ export class Queueing {
         this.#charge(message, match.copies?.length ?? 1)
         this.sending.add(message, match)
       }
+    }
     this.account()
+  }
+
+  /** Leaves the messages from this index on in the log, to be read again. @returns false if that is impossible */
+  postpone(first: LogIndex): boolean {
+    if (this.needs.streams.isDeduplicating(this.client.id)) return false
+    this.#stoppedAt ??= first - 1
+    return true
   }
 
   expectRetained(request: RetainedRequest, rows: readonly RetainedRow[], resumedId?: number): void {
@@ -223,7 +233,8 @@ export class Queueing {
   /** @returns whether all retained messages due by `position` were queued, with at most `most` messages in the queue */
   #queueRetainedUpTo(position: LogIndex, most: number): boolean {
     for (let next = this.#retained.first; next !== undefined && next.request.after <= position;) {
-      if (!this.#canQueue || this.sending.queued >= most) return false
+      const { queued, queuedBytes } = this.sending
+      if (!this.#canQueue || queued >= most || (most < Infinity && queuedBytes >= holdAtBytes)) return false
       const row = next.rows[next.taken++]!
       if (this.needs.readingRights.mayReadPast(this.client.id, row.topic, row.index))
         this.#queueRetained(row, next)
@@ -238,7 +249,7 @@ export class Queueing {
   #queueRetained({ line: body, index, ...row }: RetainedRow, { request, resumedId }: RetainedRows): void {
     const { options } = request
     const run = LogRun.of({ kind: 'activity', body, ...row })
-    const message = storedMessageAt(run, 0, index, this.needs.platform)
+    const message = this.needs.decoding.messageAt(run, 0, index)
     if (resumedId === undefined ? message.lifetimeSeconds === 0 : resumedId === 0 && isLiveOnly(message))
       return
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]

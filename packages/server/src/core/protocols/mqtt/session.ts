@@ -27,6 +27,7 @@ import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
 import { isLiveOnly, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
+import { costsUs } from './pace.js'
 import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
 import { minWindow, Sending, type SendingNeeds } from './sending.js'
@@ -118,6 +119,7 @@ export class Session implements SendingNeeds {
       this.#retainedFor(filter, this.subscriptions.all.get(filter)),
     )
     topicReaders.add(client.id, [...this.subscriptions.all.keys(), ...this.subscriptions.former.keys()])
+    needs.pace.spend(costsUs.filters(this.subscriptions.all.size))
     const after =
       this.subscriptions.reliable(0).length === 0 ? commit.applied : Math.min(progress.mark, commit.applied)
     streams.join(client.id, { format: 'plain', taken: 'topics', after })
@@ -451,10 +453,11 @@ export class Session implements SendingNeeds {
     return [mqttQueues, mqttPacketIds].some((each) => each.capacityFor(this.client.member!.username) < 1)
   }
 
-  #retainedFor(filter: string, options: SubscriptionOptions | undefined): RetainedRow[] {
-    const { retained, platform } = this.needs
-    const rows = retained.matching(filter)
+  #retainedFor(filter: string, options: SubscriptionOptions | undefined): readonly RetainedRow[] {
+    const { retained, pace, platform } = this.needs
+    const rows = retained.matching(filter, pace.spend)
     if (!this.#isBridge || options?.noLocal !== true) return rows
+    pace.spend(costsUs.decoding(rows.length, 0))
     // Do not send a bridge its own retained messages: after an outage, they would overwrite newer values at its broker.
     return rows.filter(({ line }) => metaOf(line, platform).session !== this.holder.key)
   }

@@ -11,7 +11,7 @@ import {
 import type { ClientState } from '../../broker/common/client-state.js'
 import { causeOf } from '../../broker/common/session-listener.js'
 import { LazyMap } from './lazy-map.js'
-import { isLiveOnly, storedMessageAt } from './messages.js'
+import { isLiveOnly } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type QoS } from './packets.js'
 import { reasonFor } from './refusals.js'
@@ -164,7 +164,7 @@ export class Shares {
    * or zero expiry.
    */
   #send(shared: string, slices: readonly Slice[], first: number, noMembersUpTo: LogIndex): void {
-    const { platform, groups, outbox, retained } = this.needs
+    const { decoding, groups, outbox, retained } = this.needs
     const { options, membership } = this.#all.get(shared)!
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
     // MQTT discards a message that exceeds the client's packet size. A group with a limit on attempts keeps it as a
@@ -172,7 +172,7 @@ export class Shares {
     const { maxAttempts, lifetime } = groups.all.get(membership.group)!.row
     const hasAttempts = maxAttempts > 0
     for (const [k, { run, index }] of slices.entries()) {
-      const message = storedMessageAt(run, 0, index, platform)
+      const message = decoding.messageAt(run, 0, index)
       if (index <= noMembersUpTo && lifetime === 'shared' && isLiveOnly(message)) {
         membership.settle(first + k, 'done')
         continue

@@ -2,6 +2,7 @@
 import { mqtt } from '@jwp/server/core'
 import { generate, writeToStream, type Packet } from 'mqtt-packet'
 import { fitText } from '../../../core/protocols/mqtt/fit-strings.js'
+import { largeBytes } from '../../../core/protocols/mqtt/messages.js'
 import type { Decoder } from './decoder.js'
 import { property } from './packet-reader.js'
 import { topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
@@ -28,11 +29,18 @@ const inDisconnect = new Map<number, number>(
   [reasons.banned, reasons.badCredentials, reasons.unavailable].map((code) => [code, reasons.notAuthorized]),
 )
 
-/** @param maxPacketBytes the server's limit, for CONNACK */
+/** A payload that is written from its own buffer, at this offset of the encoded packets. */
+export type Insert = readonly [at: number, payload: Uint8Array]
+
+/**
+ * @param maxPacketBytes the server's limit, for CONNACK
+ * @param inserts if given, large payloads are added to it instead of being copied
+ */
 export function encodePackets(
   packets: readonly mqtt.ServerPacket[],
   peer: Peer,
   maxPacketBytes: number,
+  inserts?: Insert[],
 ): Buffer {
   const isV5 = peer.version === 5
   let length = 0
@@ -44,6 +52,7 @@ export function encodePackets(
       const aliased = peer.outgoingAliases?.apply(packet) ?? packet
       const rest = remainingLengthOf(aliased, isV5)
       length += 1 + mqtt.varintLength(rest) + rest
+      if (inserts !== undefined && isLarge(packet)) length -= packet.payload.length
       parts[count++] = aliased
     } else if (isAcknowledgement(packet)) {
       length += isV5 && (packet.reason ?? 0) !== 0 ? 5 : 4
@@ -57,8 +66,11 @@ export function encodePackets(
   let at = 0
   for (const part of parts) {
     if (part instanceof Uint8Array) at += part.copy(bytes, at)
-    else if (part.type === 'publish') at = writePublish(bytes, at, part, isV5)
-    else {
+    else if (part.type === 'publish') {
+      at = writePublishHeader(bytes, at, part, isV5)
+      if (inserts !== undefined && isLarge(part)) inserts.push([at, part.payload])
+      else bytes.set(part.payload, (at += part.payload.length) - part.payload.length)
+    } else {
       // The short form where possible: Paho 1.6.1 unpacks exactly two bytes of PUBREL.
       const reason = isV5 ? (part.reason ?? 0) : 0
       bytes[at++] = firstBytes[part.type]
@@ -69,6 +81,9 @@ export function encodePackets(
   }
   return bytes
 }
+
+export const isLarge = (packet: mqtt.ServerPacket): boolean =>
+  packet.type === 'publish' && packet.payload.length >= largeBytes
 
 const isAcknowledgement = (packet: mqtt.ServerPacket): packet is mqtt.Acknowledgement =>
   packet.type === 'puback' || packet.type in firstBytes
@@ -91,8 +106,8 @@ function remainingLengthOf(packet: AliasedPublish, isV5: boolean): number {
   return length + mqtt.varintLength(properties) + properties
 }
 
-function writePublish(bytes: Buffer, from: number, packet: AliasedPublish, isV5: boolean): number {
-  const { topic, payload, qos, retain, dup, id, properties, expirySeconds, subscriptionIds, alias } = packet
+function writePublishHeader(bytes: Buffer, from: number, packet: AliasedPublish, isV5: boolean): number {
+  const { topic, qos, retain, dup, id, properties, expirySeconds, subscriptionIds, alias } = packet
   bytes[from] = 0x30 | (dup ? 8 : 0) | (qos << 1) | (retain ? 1 : 0)
   const topicAt = writeVarint(bytes, from + 1, remainingLengthOf(packet, isV5)) + 2
   let at = topicAt
@@ -113,8 +128,7 @@ function writePublish(bytes: Buffer, from: number, packet: AliasedPublish, isV5:
     if (properties !== undefined) bytes.set(properties, at)
     at += properties?.length ?? 0
   }
-  bytes.set(payload, at)
-  return at + payload.length
+  return at
 }
 
 function writeUint16(bytes: Buffer, at: number, value: number): number {

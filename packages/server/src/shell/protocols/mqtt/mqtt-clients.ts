@@ -9,10 +9,12 @@ import {
   type ServerFigures,
   type ServerInput,
 } from '@jwp/server/core'
+import type { Sharers } from '../../buffer-watch.js'
+import type { ClientConnection } from '../../client-connection.js'
 import type { ClientShell } from '../../client-shell.js'
 import { nodePlatform } from '../../platform.js'
 import { Decoder } from './decoder.js'
-import { encodePackets } from './encoder.js'
+import { encodePackets, isLarge, type Insert } from './encoder.js'
 import { ReadAhead, ReadAheadBudget } from './read-ahead.js'
 import { SysTopics } from './sys-topics.js'
 
@@ -135,14 +137,30 @@ export class MqttClients {
     // The first packet is CONNACK.
     input.isAccepted = true
     const { version } = input.decoder
+    const inserts: Insert[] | undefined = shared === undefined && packets.some(isLarge) ? [] : undefined
     const bytes =
       shared === undefined
-        ? encodePackets(packets, input.decoder, this.maxPacketBytes)
+        ? encodePackets(packets, input.decoder, this.maxPacketBytes, inserts)
         : (shared[version] ??= encodePackets(
             packets,
             { version, maximumPacketSize: Infinity },
             this.maxPacketBytes,
           ))
+    if (inserts === undefined) return this.#writeBytes(client, connection, bytes, sharers)
+    let from = 0
+    for (const [at, payload] of inserts) {
+      this.#writeBytes(client, connection, bytes.subarray(from, (from = at)), 1)
+      this.#writeBytes(client, connection, payload, payload)
+    }
+    this.#writeBytes(client, connection, bytes.subarray(from), 1)
+  }
+
+  #writeBytes(
+    client: ClientId,
+    connection: ClientConnection & Pick<LineConnection, 'write'>,
+    bytes: Uint8Array,
+    sharers: Sharers,
+  ): void {
     if (bytes.length === 0) return
     this.clients.counters.writes++
     this.clients.counters.bytesOut += bytes.length
