@@ -1,10 +1,19 @@
-/** Exports a bounded part of a stored range, and imports it elsewhere. */
+/** Exports a bounded part of a range of the history or the log, and imports it elsewhere. */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import { extentsWithin } from '../segments/extents.js'
-import { unbounded } from '../values/scan.js'
+import { unbounded, type Found } from '../values/scan.js'
 import { scanPages } from '../segments/lookups.js'
 import type { StoredHistory } from '../storage/stored-history.js'
-import { chunksOf, decodeSlices, inLogOrder, lastOf, slicesAfter, type Slice } from '../values/chunks.js'
+import {
+  chunksOf,
+  cut,
+  decodeSlices,
+  inLogOrder,
+  lastOf,
+  slicesAfter,
+  uniformSlices,
+  type Slice,
+} from '../values/chunks.js'
 import { later, origin } from '../loss/expiry-marks.js'
 import { within, type Range } from '../values/ranges.js'
 import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
@@ -34,9 +43,32 @@ export function exportPart(
   const whole = within(storedHistory.coverage, [wanted]).at(-1)
   if (whole?.to !== wanted.to) return undefined
   const { layout } = storedHistory
-  const [slices, cut] = newestIn(storedHistory, whole, omit)
-  if (storedHistory.layout !== layout) return undefined
-  const { from, fromTimestamp } = cut ?? whole
+  const part = partOf(storedHistory, whole, storedIn(storedHistory, whole, omit))
+  return storedHistory.layout === layout ? part : undefined
+}
+
+/**
+ * Like `exportPart`, for a range that is still in the log. Servers drop entries at different times, so one may lose a
+ * range of its history before any other has stored it.
+ */
+export function exportLoggedPart(
+  needs: Pick<StorageParts, 'commit' | 'log' | 'persistent' | 'storedHistory'>,
+  { epoch, from: after, to }: Range,
+  omit: ReadonlySet<string>,
+): Part | undefined {
+  const { log, commit, storedHistory } = needs
+  const from = Math.max(after, log.base)
+  if (from >= to || to > commit.applied || [from + 1, to].some((index) => log.epochAt(index) !== epoch))
+    return undefined
+  const fromTimestamp = Math.max(0, log.at(from + 1)!.timestamp - 1)
+  const whole = { epoch, from, to, fromTimestamp, toTimestamp: log.at(to)!.timestamp }
+  return partOf(storedHistory, whole, loggedIn(needs, whole, omit))
+}
+
+/** @param scan the range's messages, newest first */
+function partOf(storedHistory: StoredHistory, whole: Range, scan: Iterable<Found>): Part {
+  const [slices, start] = newestIn(whole, scan)
+  const { from, fromTimestamp } = start ?? whole
   const range = {
     ...whole,
     from,
@@ -46,32 +78,55 @@ export function exportPart(
   return { ...lossesIn(storedHistory, range), chunks: chunksOf(slices).map(([, content]) => content) }
 }
 
-/** The range's newest messages in log order, and the position before them if the range has more. */
-function newestIn(
+function* storedIn(
   { store: { segments } }: StoredHistory,
   { epoch, from, to }: Range,
   omit: ReadonlySet<string>,
-): [Slice[], Pick<Range, 'from' | 'fromTimestamp'>?] {
+): Generator<Found> {
   const selection = { floorOf: (topic: string) => (omit.has(topic) ? Infinity : 0) }
   const scan = { ...unbounded, afterIndex: from, beforeIndex: to + 1, isBackward: true, selection }
+  for (const extent of extentsWithin(segments.extents.of(epoch), scan, true))
+    yield* scanPages(segments, extent, scan)
+}
+
+function* loggedIn(
+  { log, persistent }: Pick<StorageParts, 'log' | 'persistent'>,
+  { from, to }: Range,
+  omit: ReadonlySet<string>,
+): Generator<Found> {
+  for (let end = to; end > from;) {
+    const whole = log.runUpTo(end)
+    const start = end + 1 - whole.count
+    const { run, index } = cut({ run: whole, index: start }, Math.max(0, from + 1 - start))
+    const isWanted = run.kind === 'activity' && !omit.has(run.topic ?? '')
+    const slices = isWanted ? uniformSlices([{ run, index }], persistent.voids) : []
+    yield* slices.length > 0 ? slices.reverse() : [{ index, timestamp: run.firstTimestamp }]
+    end = index - 1
+  }
+}
+
+/** The range's newest messages in log order, and the position before them if the range has more. */
+function newestIn(
+  { from, to }: Range,
+  scan: Iterable<Found>,
+): [Slice[], Pick<Range, 'from' | 'fromTimestamp'>?] {
   const [slices, topics] = [[] as Slice[], new Set<string | undefined>()]
   let bytes = 0
-  let cut: Pick<Range, 'from' | 'fromTimestamp'> | undefined
-  for (const extent of extentsWithin(segments.extents.of(epoch), scan, true))
-    for (const found of scanPages(segments, extent, scan)) {
-      const { run, index } = found
-      const isFull =
-        bytes + (run?.byteLength ?? 0) > maxBytes || topics.size >= maxTopics || to - index > maxSpan
-      if (isFull && cut !== undefined) return [slices.reverse(), cut]
-      bytes += run?.byteLength ?? stepBytes
-      // A progress marker's own message may be yet to come.
-      if (run !== undefined) cut = { from: index - 1, fromTimestamp: run.firstTimestamp - 1 }
-      else if (index > from && index < (cut?.from ?? to))
-        cut = { from: index, fromTimestamp: found.timestamp }
-      if (run === undefined) continue
-      slices.push(found)
-      topics.add(run.topic)
-    }
+  let start: Pick<Range, 'from' | 'fromTimestamp'> | undefined
+  for (const found of scan) {
+    const { run, index } = found
+    const isFull =
+      bytes + (run?.byteLength ?? 0) > maxBytes || topics.size >= maxTopics || to - index > maxSpan
+    if (isFull && start !== undefined) return [slices.reverse(), start]
+    bytes += run?.byteLength ?? stepBytes
+    // A progress marker's own message may be yet to come.
+    if (run !== undefined) start = { from: index - 1, fromTimestamp: run.firstTimestamp - 1 }
+    else if (index > from && index < (start?.from ?? to))
+      start = { from: index, fromTimestamp: found.timestamp }
+    if (run === undefined) continue
+    slices.push(found)
+    topics.add(run.topic)
+  }
   return [slices.reverse()]
 }
 

@@ -1,12 +1,13 @@
 /** Finds ranges of history in the tree and fetches them, for this server and on behalf of its neighbours. */
 import type { LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import type { StoredHistory } from '../storage/stored-history.js'
-import { union, type Range } from '../values/ranges.js'
-import { exportPart, type Part } from './parts.js'
-import type { CommonParts } from '../../common/parts.js'
+import { rangesOf, union, type Range } from '../values/ranges.js'
+import { exportLoggedPart, exportPart, type Part } from './parts.js'
+import type { StorageParts } from '../storage/parts.js'
 
-export interface SourcesNeeds extends Pick<CommonParts, 'links' | 'options' | 'time'> {
-  readonly storedHistory: StoredHistory
+export interface SourcesNeeds extends Pick<
+  StorageParts,
+  'commit' | 'links' | 'log' | 'options' | 'persistent' | 'storedHistory' | 'time'
+> {
   /**
    * On while this server's data may include writes that the cluster's ACLs or bans reject. The history is offered to no
    * other server meanwhile.
@@ -106,17 +107,18 @@ export class Sources {
 
   /** @returns whether the message is a history request or reply from a neighbour */
   handle(link: LinkId, message: ServerMessage): boolean {
-    const { storedHistory, links, quarantine, time } = this.needs
+    const { storedHistory, links, log, quarantine, time } = this.needs
     if (!this.#offers.has(link)) return false
     const own = mediumOf(storedHistory.files.isVolatile !== true)
     if (message.type === 'HISTORY_QUERY') {
       const { nonce } = message
       this.survey((offer) => {
+        const held = [...storedHistory.coverage, ...rangesOf(log.lineage, log.base, log.last)]
         links.send(link, {
           type: 'HISTORY_RANGES',
           nonce,
           ...offer,
-          [own]: union(offer[own], quarantine.isOn ? [] : storedHistory.coverage),
+          [own]: union(offer[own], quarantine.isOn ? [] : held),
         })
       }, link)
     } else if (message.type === 'HISTORY_RANGES') {
@@ -126,7 +128,10 @@ export class Sources {
       const { nonce, range, disk, omit } = message
       const reply = (part?: Part): void => this.reply(link, { type: 'HISTORY_PART', nonce, part })
       const mayServe = own === mediumOf(disk) && !quarantine.isOn && !storedHistory.isScreening
-      const part = mayServe ? exportPart(storedHistory, range, new Set(omit)) : undefined
+      const omitted = new Set(omit)
+      const part = mayServe
+        ? (exportPart(storedHistory, range, omitted) ?? exportLoggedPart(this.needs, range, omitted))
+        : undefined
       if (part === undefined) this.fetch(message, reply, link)
       else {
         this.servesUntilMs = time.nowMs + nextFetchWithinMs
