@@ -1,5 +1,5 @@
 /** The history of real servers under faults. A result is complete, or reports its gap. */
-import { closeSync, openSync, readdirSync, readFileSync, statfsSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@jwp/client'
 import test, { type ExecutionContext } from 'ava'
@@ -70,6 +70,34 @@ test.serial(
     t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 1)
   },
 )
+
+test.serial('without a peer, a removed segment costs none of the messages that follow', async (t) => {
+  const { cluster, chat, start } = await startCluster(t)
+  t.deepEqual(await chat.read('a'), { numbers: all })
+  const folder = join(cluster.folder, 'a', 'history')
+  for (const name of readdirSync(folder)) if (name.endsWith('.segment')) rmSync(join(folder, name))
+  await chat.publish('a', numbers(600, 1_200))
+  await until('the log has dropped them', async () => (await cluster.status('a'))!.log.first > 1_000)
+  const before = await chat.read('a')
+  t.deepEqual([before.numbers.slice(-600), before.gap], [numbers(600, 1_200), 'removed'])
+  await cluster.kill('a')
+  await start('a')
+  t.deepEqual(await chat.read('a'), before)
+})
+
+test.serial('a running server whose history folder is removed copies it from a peer, unasked', async (t) => {
+  const { cluster, chat, start } = await startCluster(t, 'b')
+  t.deepEqual(await chat.read('b'), { numbers: all })
+  // The server may create a file meanwhile.
+  rmSync(join(cluster.folder, 'b', 'history'), { recursive: true, maxRetries: 5 })
+  await until('b has copied it', () => /history-copied|copied .*history/.test(cluster.server('b').printed()))
+  await chat.publish('b', numbers(600, 900))
+  await chat.untilInHistory('b', 750)
+  t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
+  await cluster.kill('a', 'b')
+  await start('b')
+  t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
+})
 
 test.serial('without a peer, a flipped bit costs only the message that it hit', async (t) => {
   const { cluster, chat, start, flipEach } = await startCluster(t)

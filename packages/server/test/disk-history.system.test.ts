@@ -7,12 +7,13 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -79,6 +80,85 @@ for (const [fault, harm, lost] of [
     await settle()
     t.deepEqual([indexesIn(store.read()), store.topics.count], [all, 30])
   })
+
+/** Puts a new file with the first bytes of this one in its place. */
+function replace(file: string, length = Infinity): void {
+  writeFileSync(`${file}.new`, readFileSync(file).subarray(0, length))
+  renameSync(`${file}.new`, file)
+}
+
+const [sealed, growing] = [/2\.segment/, /3\.segment/]
+const remove = (file: string): void => rmSync(file)
+
+for (const [fault, names, harm, lost] of [
+  ['the growing segment is removed', growing, remove, range(21, 26)],
+  ['the growing segment is truncated', growing, (file: string) => truncateSync(file, 2_500), range(23, 26)],
+  ['the growing segment is replaced by a copy', growing, replace, []],
+  [
+    'the growing segment is replaced by an old copy',
+    growing,
+    (file: string) => replace(file, 2_500),
+    range(23, 26),
+  ],
+  [
+    'the growing segment is overwritten',
+    growing,
+    (file: string) => writeFileSync(file, 'text'),
+    range(21, 26),
+  ],
+  ['a full segment is removed', sealed, remove, range(11, 21)],
+  ['a full segment and its index are removed', /2\.(segment|index)/, remove, range(11, 21)],
+  ['the indexes are removed', /index/, remove, []],
+  ['both manifests are removed', /manifest/, remove, []],
+  ['both manifests are truncated', /manifest/, (file: string) => truncateSync(file, 100), []],
+  ['both manifests are replaced by old copies', /manifest/, (file: string) => replace(file, 100), []],
+  [
+    'the folder is removed',
+    /manifest-a/,
+    (file: string) => rmSync(dirname(file), { recursive: true }),
+    range(1, 26),
+  ],
+] as const)
+  for (const last of [25, 28, 45])
+    test(`if ${fault} under an open history, and ${last - 25} messages follow, only those that were hit are lost`, async (t) => {
+      const path = newFolder(t)
+      const { store, files, settle } = await openStore(path)
+      const add = (from: number, to: number): Promise<void> => {
+        store.add(range(from, to + 1).map((index) => messageAt(index)))
+        return settle({ coverage: coverageUpTo(to) })
+      }
+      await add(1, 25)
+      // Leaves a descriptor of each file open, and none of their pages in memory.
+      for (const name of files.list().keys()) files.read(name, 0, 1)
+      for (const name of readdirSync(files.folder)) if (names.test(name)) harm(files.pathOf(name))
+      if (last > 25) await add(26, last)
+      const left = range(1, last + 1).filter((index) => !(lost as readonly number[]).includes(index))
+      const reportedBy = ({ segments }: typeof store): number[] =>
+        segments.damage.flatMap((it) => range(it.range.from + 1, it.range.to + 1)).sort((a, b) => a - b)
+      if (last > 25) t.deepEqual(indexesIn(store.read()).slice(25 - last), range(26, last + 1))
+      await files.check()
+      await settle({ coverage: coverageUpTo(last) })
+      t.deepEqual(reportedBy(store), lost, 'without waiting for a reader')
+
+      const again = await openStore(path)
+      t.deepEqual([indexesIn(again.store.read()), again.warnings], [left, []])
+      t.deepEqual(
+        reportedBy(again.store).filter((index) => left.includes(index)),
+        [],
+      )
+    })
+
+test("a history's own writes and compaction do not count as altered files", async (t) => {
+  const { store, files } = await openStore(newFolder(t))
+  for (let at = 1; at < 500; at += 7) {
+    store.add(range(at, at + 7).map((index) => messageAt(index)))
+    store.remove((index) => index < at && index % 5 > 0)
+    await store.settle(async (write) => {
+      await Promise.all([files.write(write), files.check()])
+      t.deepEqual([...files.alteredFiles], [])
+    })
+  }
+})
 
 test('removing messages frees disk space, and compaction reports a damaged message instead of moving it', async (t) => {
   const path = await filledFolder(t)

@@ -42,7 +42,10 @@ export class DataStores {
     this.#handle = handle
     files.warn = warn
     for (const info of warnings) warn(info)
-    this.#measuring = setInterval(() => void files.measure(), measureEveryMs).unref()
+    this.#measuring = setInterval(
+      () => void Promise.all([files.measure(), files.check()]),
+      measureEveryMs,
+    ).unref()
   }
 
   writeHistory(write: FileWrite): void {

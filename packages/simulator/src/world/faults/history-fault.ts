@@ -9,8 +9,16 @@ type Change = Extract<ServerInput, { type: 'change-retention' }>['change']
 export type HistoryFault = { readonly atMs: number; readonly target: Target } & (
   | { readonly kind: 'retention'; readonly change: Change }
   | { readonly kind: 'hide' }
-  /** `isScrubbed`: the server checks its files before a reader meets it. */
-  | { readonly kind: 'damage'; readonly share: number; readonly isScrubbed: boolean }
+  /**
+   * `isScrubbed`: the server checks its files before a reader meets it. `losesFiles`: files are removed or truncated,
+   * instead of bits being flipped.
+   */
+  | {
+      readonly kind: 'damage'
+      readonly share: number
+      readonly isScrubbed: boolean
+      readonly losesFiles?: true
+    }
   /** A temporary file leaves only this much of the disk free. */
   | { readonly kind: 'dip'; readonly freeBytes: number; readonly forMs: number }
 )
@@ -67,6 +75,20 @@ export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: Faul
   }))
 }
 
+export function drawLostFiles(random: Random, { servers, fromMs, toMs }: FaultContext): HistoryFault {
+  return {
+    kind: 'damage',
+    atMs: Math.floor(random.between(fromMs, toMs)),
+    target: drawTarget(
+      random,
+      servers.map(({ name }) => name),
+    ),
+    share: random.pick([0.3, 1]),
+    isScrubbed: false,
+    losesFiles: true,
+  }
+}
+
 /** Free bytes during a dip: just below the minimum of 512 MiB, far below it, and none. */
 const dips = [536_860_000, 536_860_000, 100_000_000, 0]
 
@@ -96,7 +118,7 @@ export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
     history.freeBytes = fault.freeBytes
     scene.queue.after(fault.forMs, () => (history.freeBytes = Infinity))
   } else {
-    server?.options.disk?.history.damage(new Random(fault.atMs), fault.share)
+    server?.options.disk?.history[fault.losesFiles ? 'lose' : 'damage'](new Random(fault.atMs), fault.share)
     if (fault.isScrubbed) server?.receive({ type: 'history-damaged', chunks: [] })
   }
 }
@@ -105,7 +127,8 @@ export function describeHistory(fault: HistoryFault): string {
   const at = describeTarget(fault.target)
   if (fault.kind === 'hide') return `deny reading ${secretTopic} at ${at}`
   if (fault.kind === 'dip') return `leave ${fault.freeBytes} bytes free at ${at} for ${fault.forMs}ms`
-  if (fault.kind === 'damage') return `damage ${100 * fault.share}% of the history of ${at}`
+  if (fault.kind === 'damage')
+    return `${fault.losesFiles ? 'remove or truncate' : 'damage'} ${100 * fault.share}% of the history of ${at}`
   const { change } = fault
   return `retention: ${change.does} ${change.filter} ${'limits' in change ? `${JSON.stringify(change.limits)} ` : ''}at ${at}`
 }

@@ -4,7 +4,13 @@
  */
 import { Random } from '@jwp/protocol'
 import type { FaultContext } from '../faults/fault-scene.js'
-import { drawDips, drawHistoryFaults, drawLiftedPolicy, secretTopic } from '../faults/history-fault.js'
+import {
+  drawDips,
+  drawHistoryFaults,
+  drawLiftedPolicy,
+  drawLostFiles,
+  secretTopic,
+} from '../faults/history-fault.js'
 import { withLongSplit } from './with-long-split.js'
 import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
 
@@ -16,6 +22,7 @@ export function withHistory(plan: WorldPlan, context: FaultContext): WorldPlan {
   const random = new Random(seed ^ 0x415707)
   const ofSpace = new Random(seed ^ 0x5face)
   const ofPolicy = new Random(seed ^ 0x11f7ed)
+  const ofFiles = new Random(seed ^ 0xf11e5)
   const names = plan.servers.map(({ name }) => name)
   const anywhere = (): string[] => [...new Set([random.pick(names), ...names])]
   const publisher = (name: string, publishEveryMs: number, publishTo: string[]): ClientPlan => ({
@@ -52,6 +59,7 @@ export function withHistory(plan: WorldPlan, context: FaultContext): WorldPlan {
       ...drawHistoryFaults(random, context),
       ...drawDips(ofSpace, context),
       ...(ofPolicy.chance(0.4) ? drawLiftedPolicy(ofPolicy, context) : []),
+      ...(ofFiles.chance(0.15) ? [drawLostFiles(ofFiles, context)] : []),
     ].sort((a, b) => a.atMs - b.atMs),
     limits: {
       ...plan.limits,

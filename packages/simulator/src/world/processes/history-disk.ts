@@ -10,6 +10,7 @@ const blockBytes = 256
 export class HistoryDisk extends MemoryFiles {
   /** For each bit that `damage` has flipped: the bytes around it afterwards, and its byte's offset among them. */
   readonly flips: { readonly around: Uint8Array; readonly offset: number }[] = []
+  readonly alteredFiles = new Set<string>()
 
   constructor() {
     super(false, segmentBytes)
@@ -44,6 +45,19 @@ export class HistoryDisk extends MemoryFiles {
           offset: hit - from,
         })
       }
+    }
+  }
+
+  /** Removes or truncates each file with this probability. One copy of the manifest is spared. */
+  lose(random: Random, share: number): void {
+    for (const [name, length] of this.list()) {
+      if (name.endsWith('-b') || !random.chance(share)) continue
+      this.change(
+        random.chance(0.5)
+          ? { does: 'remove', name }
+          : { does: 'truncate', name, length: random.below(length) },
+      )
+      this.alteredFiles.add(name)
     }
   }
 }

@@ -1,13 +1,14 @@
 /** The history's files in a folder. */
 import { closeSync, constants, openSync, readdirSync, readSync, statSync } from 'node:fs'
-import { open, rm, truncate } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, open, rm, truncate, type FileHandle } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import type { ByteRange, FileChange, FileWrite, HistoryFiles, Moment } from '@jwp/server/core/internal'
 import { flushFolder, loadFileAddon } from '@jwp/transport/internal'
 import { measureDisk } from '../disk-space.js'
 import { describeTrouble } from '../disk-trouble.js'
 import { overwrite } from '../overwrite.js'
 import { currentMoment, downtimeBetween } from './downtime.js'
+import { FileWatch } from './file-watch.js'
 import { Prefetcher } from './prefetcher.js'
 
 const maxOpenFiles = 64
@@ -22,10 +23,20 @@ export class DiskFiles implements HistoryFiles {
   /** Is told when bytes could not be overwritten or removed. That loses nothing, so the write goes on. */
   warn: (info: string) => void = () => undefined
   readonly failedErasures: string[] = []
+  readonly alteredFiles = new Set<string>()
   /** Descriptors for reading, least recently used first. */
   readonly #open = new Map<string, number>()
   #lastRead: string | undefined
   readonly #prefetcher = new Prefetcher((name) => this.pathOf(name))
+  readonly #watch = new FileWatch(
+    (name) => this.pathOf(name),
+    (name) => {
+      this.#close(name)
+      this.alteredFiles.add(name)
+    },
+  )
+  /** The current stage may have created a file. */
+  #hasNewFile = false
 
   /** @param sync whether writes wait for fsync */
   private constructor(
@@ -51,8 +62,13 @@ export class DiskFiles implements HistoryFiles {
     return join(this.folder, name)
   }
 
+  /** Not during a write. */
   list(): Map<string, number> {
-    const sizeOf = (name: string): number => statSync(this.pathOf(name), { throwIfNoEntry: false })?.size ?? 0
+    const sizeOf = (name: string): number => {
+      const stats = statSync(this.pathOf(name), { throwIfNoEntry: false })
+      if (stats !== undefined) this.#watch.found(name, stats)
+      return stats?.size ?? 0
+    }
     return new Map(readdirSync(this.folder).map((name) => [name, sizeOf(name)]))
   }
 
@@ -78,8 +94,8 @@ export class DiskFiles implements HistoryFiles {
         }),
       )
       for (const result of results) if (result.status === 'rejected') throw result.reason
-      if (this.sync && stage.some((change) => change.does === 'write' && change.offset === 0))
-        await flushFolder(this.folder)
+      if (this.sync && this.#hasNewFile) await flushFolder(this.folder)
+      this.#hasNewFile = false
     }
     await this.measure()
   }
@@ -95,6 +111,11 @@ export class DiskFiles implements HistoryFiles {
   async measure(): Promise<void> {
     const space = await measureDisk(this.folder)
     if (space !== undefined) [this.freeBytes, this.diskBytes] = [space.freeBytes, space.bytes]
+  }
+
+  /** Adds to `alteredFiles`. Repeated calls cover all files. */
+  check(): Promise<void> {
+    return this.#watch.check()
   }
 
   close(): void {
@@ -113,33 +134,50 @@ export class DiskFiles implements HistoryFiles {
       attempt('erase removed messages from', overwrite(path, ranges, this.sync))
     switch (change.does) {
       case 'write':
-        // The file may be replacing one that was deleted while it was open.
-        if (change.offset === 0) this.#close(change.name)
-        return this.#writeAt(path, change.offset, change.bytes)
+        return this.#writeAt(change.name, change.offset, change.bytes)
       case 'erase':
         await erase(change.ranges)
         return change.frees === true
           ? attempt('free the space in', punchHoles(path, change.ranges))
           : undefined
       case 'truncate':
+        this.#watch.shortening(change.name, change.length)
         await erase([[change.length, Infinity]])
         return attempt('truncate', truncate(path, change.length))
       case 'remove':
+        this.#watch.forget(change.name)
         this.#close(change.name)
         return attempt('remove', rm(path))
     }
   }
 
-  async #writeAt(path: string, offset: number, bytes: Uint8Array): Promise<void> {
-    const file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600)
+  async #writeAt(name: string, offset: number, bytes: Uint8Array): Promise<void> {
+    const file = await this.#openForWriting(name)
     try {
+      const stats = await file.stat()
+      this.#watch.found(name, stats)
+      this.#hasNewFile ||= offset === 0 || stats.size < offset
       // A write that fills the disk is short, and only the next one fails.
       for (let at = 0; at < bytes.length;)
         at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
+      this.#watch.extended(name, offset + bytes.length)
       if (this.sync) await file.datasync()
     } finally {
       await file.close()
     }
+  }
+
+  /** A folder that has been removed is created again, unless the data folder is gone too. */
+  async #openForWriting(name: string): Promise<FileHandle> {
+    const attempt = (): Promise<FileHandle> =>
+      open(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT, 0o600)
+    return attempt().catch(async (error: unknown) => {
+      if (codeOf(error) !== 'ENOENT') throw error
+      // Another write may have been first. The second attempt reports any other failure.
+      await mkdir(this.folder, { mode: 0o700 }).catch(() => undefined)
+      if (this.sync) await flushFolder(dirname(this.folder))
+      return attempt()
+    })
   }
 
   #descriptor(name: string): number {

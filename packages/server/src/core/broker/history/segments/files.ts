@@ -35,6 +35,8 @@ export interface HistoryFiles {
   readonly isVolatile?: boolean
   /** The files in which a write could not overwrite some bytes. The store takes the names, and tries again later. */
   readonly failedErasures?: string[]
+  /** The files that another program has removed, replaced or shortened. The store takes the names, and checks them. */
+  readonly alteredFiles?: Set<string>
   readonly moment: Moment
   /** A lower bound of the time that has passed since this moment. */
   downtimeSince(moment: Moment): number

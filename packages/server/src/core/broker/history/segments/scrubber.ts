@@ -11,8 +11,8 @@ const stepEveryMs = 125
 export class Scrubber {
   /** When the next step is due. Undefined before the first call of `step`. */
   nextMs: number | undefined
-  /** The segments to check before all others, because their files were missing or too short at the start. */
-  readonly suspects: number[] = []
+  /** The segments to check at once, because a file is missing, short or replaced, each with its next ordinal. */
+  readonly suspects = new Map<number, number>()
   /** The segments that are left in the current pass, and the next ordinal in the first of them. */
   #pass: number[] = []
   #ordinal = 0
@@ -29,7 +29,12 @@ export class Scrubber {
 
   step(nowMs: number): void {
     const { segments } = this
-    for (const id of this.suspects.splice(0)) this.#check(id, 0, Infinity)
+    const [suspect] = this.suspects
+    if (suspect !== undefined) {
+      const [id, from] = suspect
+      const [, next] = this.#check(id, from, stepBytes)
+      return void (next === undefined ? this.suspects.delete(id) : this.suspects.set(id, next))
+    }
     if (nowMs < (this.nextMs ??= nowMs + firstPassMs)) return
     if (this.#pass.length === 0) {
       this.#pass = [...segments.byId.keys()]

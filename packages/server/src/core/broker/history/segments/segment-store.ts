@@ -148,6 +148,7 @@ export class SegmentStore {
   maintain(nowMs: number, limitBytes = Infinity): void {
     const cleaner = this.#cleaner
     this.#resize(limitBytes)
+    this.#takeAlteredFiles()
     if (this.files.isVolatile !== true) this.#scrubber.step(nowMs)
     if (this.#snapshots.size > 0 && cleaner.isDiskShort) {
       this.segments.warnings.push(
@@ -156,7 +157,7 @@ export class SegmentStore {
       for (const snapshot of this.#snapshots) snapshot.release()
     }
     cleaner.step(nowMs, limitBytes, this.fileBytes - limitBytes)
-    const isBusy = this.seal() || cleaner.hasMore
+    const isBusy = this.seal() || cleaner.hasMore || this.#scrubber.suspects.size > 0
     const pauseMs = cleaner.needsSpace ? 0 : isBusy ? busyPauseMs : idlePauseMs
     this.#nextMs = Math.min(nowMs + pauseMs, this.#scrubber.nextMs ?? Infinity)
   }
@@ -217,6 +218,7 @@ export class SegmentStore {
   written(): void {
     for (const finish of this.#onWritten.splice(0)) finish()
     this.#cleaner.written()
+    if ((this.files.alteredFiles?.size ?? 0) > 0) this.#nextMs = 0
   }
 
   snapshot(): Snapshot {
@@ -248,8 +250,22 @@ export class SegmentStore {
       const found = lengths.get(name) ?? 0
       if (found > length) this.#repairs.push({ does: 'truncate', name, length })
       if (found < length || (lengths.get(fileName(id, 'index')) ?? 0) < indexLength)
-        this.#scrubber.suspects.push(id)
+        this.#scrubber.suspects.set(id, 0)
     }
+  }
+
+  /** A manifest is replaced by the next write, from memory. What a segment has lost is reported as damage. */
+  #takeAlteredFiles(): void {
+    const { files, segments } = this
+    for (const name of files.alteredFiles ?? []) {
+      const { id = 0, kind } = parseFileName(name) ?? {}
+      if (kind === 'segment' || kind === 'index') this.#scrubber.suspects.set(id, 0)
+      else if (kind !== undefined && this.#manifest.isClean && !this.#manifest.isIntact()) {
+        this.#manifest.isClean = false
+        segments.warnOfDamage(name, 'it is being rewritten')
+      }
+    }
+    files.alteredFiles?.clear()
   }
 
   #resize(limitBytes: number): void {
