@@ -82,6 +82,8 @@ export class HistoryRemoval extends Checker {
   judgeExpired(walks: readonly Walk[], { entries }: ShadowLog): void {
     const guarantee = 'expired messages stay expired'
     const coverage = this.run.coverage.of(guarantee, 'policy changes')
+    // A damaged range that only absent servers have is neither being copied nor missing yet.
+    const isDamaged = this.world.plan.faults.some(({ kind }) => kind === 'damage')
     for (const [k, { kind, publisher, body }] of entries.entries()) {
       if (kind !== 'policy') continue
       const { filter, at } = jsonOf(body) as PolicyBody & { at?: LogPosition }
@@ -103,8 +105,12 @@ export class HistoryRemoval extends Checker {
         // Skip pages from a server that lacks part of its history, or is still copying it: without the newer messages,
         // it cannot tell that an older one exceeds the count limit.
         const pages = walk.pages.filter(
-          ({ applied, epoch, hasHole, isCopying }) =>
-            applied > k && entries[applied - 1]?.epoch === epoch && !hasHole && !isCopying,
+          ({ applied, epoch, hasHole, isCopying, end }) =>
+            applied > k &&
+            entries[applied - 1]?.epoch === epoch &&
+            !hasHole &&
+            !isCopying &&
+            !(isDamaged && end.gap === 'catching-up'),
         )
         const key = keysOf(pages).find((each) => expired.has(each))
         if (key !== undefined)
