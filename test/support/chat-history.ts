@@ -50,8 +50,8 @@ export class ChatHistory {
   }
 
   /** Pages backwards through `GET /history`, and repeats pages that are still being copied. */
-  async read(letter: string): Promise<{ numbers: number[]; gap?: string }> {
-    const url = `http://localhost:${this.cluster.server(letter).port}/history?topic=chat/%23&limit=100`
+  async read(letter: string, filter = 'chat/#', limit = 100): Promise<{ numbers: number[]; gap?: string }> {
+    const url = `http://localhost:${this.cluster.server(letter).port}/history?topic=${encodeURIComponent(filter)}&limit=${limit}`
     const all: { numbers: number[]; gap?: string } = { numbers: [] }
     for (let bound = ''; ;) {
       const response = await fetch(url + bound)

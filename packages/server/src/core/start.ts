@@ -11,6 +11,7 @@ export function start(layers: Layers): void {
   layers.revocations.restore()
   layers.absentDevices.start()
   turn.begin()
+  layers.history.policyEnds.start()
   // A server that restarts with a log and stored contacts searches for its cluster even if it was the root, since the
   // others may have continued without it.
   const known = deadpool.candidates().length

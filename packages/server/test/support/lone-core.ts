@@ -9,6 +9,8 @@ export class LoneCore {
   nowMs = 1_800_000_000_000
   /** How far the clock server is ahead of real time. */
   clockSkewMs = 0
+  /** After this many turns, `turn` leaves work that is due to the next call. */
+  turnsAtOnce = Infinity
   readonly #lines = new Map<number, Line[]>()
   #welcome: Line[] = []
 
@@ -29,7 +31,8 @@ export class LoneCore {
       inputs = [...inputs, { type: 'turn-ended' } as const]
         .flatMap((input) => this.core.handle(input, this.nowMs))
         .flatMap((effect) => this.#execute(effect))
-      if ((this.core.nextDeadlineMs() ?? Infinity) <= this.nowMs) inputs.push({ type: 'tick' })
+      const isDue = (this.core.nextDeadlineMs() ?? Infinity) <= this.nowMs
+      if (isDue && turns < this.turnsAtOnce) inputs.push({ type: 'tick' })
     }
   }
 

@@ -100,6 +100,7 @@ function projectionsOf(broker: BrokerComponents): ReplicationHost['projections']
     broker.clears,
     broker.recentLeaves,
     broker.logTopics,
+    broker.history.policyEnds,
     broker.historyWriter,
     broker.remoteReads,
     broker.replays,

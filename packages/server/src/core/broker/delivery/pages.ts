@@ -147,7 +147,7 @@ export class Pages implements SessionListener {
 
   /** @returns whether the request was answered */
   #advance(client: ClientId, request: Request, budget: Budget): boolean {
-    const { time, log, openReader } = this.needs
+    const { time, log, history, openReader } = this.needs
     const { command, isBackward, start } = request
     const mayWait = time.nowMs < request.deadlineMs
     const isCursor = typeof (command.after ?? command.before) === 'string'
@@ -158,7 +158,8 @@ export class Pages implements SessionListener {
     })
     const isAhead = isCursor && start > this.#newest + 1 && !reader.isInHistory(start)
     const isCopying = request.awaited !== undefined && reader.isAwaited(...request.awaited)
-    request.isWaiting = mayWait && (isAhead || log.last === 0 || isCopying)
+    const isCounting = (): boolean => history.policyEnds.isCounting(command.filters, command.broadcasts)
+    request.isWaiting = mayWait && (isAhead || log.last === 0 || isCopying || isCounting())
     if (request.isWaiting) return false
     if (request.position === start || !isBackward) request.newest = this.#newest
     const more = collect(request, reader, budget)

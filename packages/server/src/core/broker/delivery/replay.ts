@@ -35,6 +35,8 @@ export class Replay {
   #after: LogIndex
   /** Per topic, the index of the newest replayed message that was published as retained. */
   readonly #replayed = new Map<string, LogIndex>()
+  /** Retention policies apply to the replay, and their byte limits may be out of date. */
+  #awaitsLimits: boolean
   #missed = 0
   #retained: RetainedReader | undefined
   /** Buffered batches, which are delivered together at the end of `advance`. */
@@ -52,6 +54,7 @@ export class Replay {
     const { after, last = 0 } = request
     this.#toFind = last
     this.#after = Math.min(end, after ?? end)
+    this.#awaitsLimits = last > 0 || (request.policiesUpTo ?? 0) > this.#after
     this.reader = needs.openReader({
       ...request,
       client,
@@ -80,6 +83,8 @@ export class Replay {
   advance(budget: Budget, position: LogIndex): boolean {
     const { id, broadcasts } = this.request
     this.reader.resume()
+    this.#awaitsLimits &&= this.needs.history.policyEnds.isCounting(this.filters, broadcasts)
+    if ((this.reader.isWaiting = this.#awaitsLimits)) return false
     const isDone = !(broadcasts || this.filters.length > 0) || this.#advance(budget, position)
     this.#send()
     const missed = (this.#missed += this.reader.takeGap())

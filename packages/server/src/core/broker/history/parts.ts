@@ -9,7 +9,10 @@ import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export interface HistoryParts extends TableParts {
   readonly storedHistory: StoredHistory
-  readonly history: Pick<History, 'agesForCopy' | 'storedTotals' | 'hiddenIn' | 'policyFloors' | 'select'>
+  readonly history: Pick<
+    History,
+    'agesForCopy' | 'storedTotals' | 'hiddenIn' | 'policyEnds' | 'policyFloors' | 'select'
+  >
   readonly losses: Pick<Losses, 'readable'>
   readonly openReader: (request: ReadRequest) => Reader
   readonly remoteReads: Pick<RemoteReads, 'isPossible' | 'revision'>

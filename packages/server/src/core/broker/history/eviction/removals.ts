@@ -3,6 +3,7 @@ import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { LossCause } from '../../common/loss-ledger.js'
 import { countUpTo, longestPrefix, partOf, type Series } from '../segments/series.js'
+import type { PolicyEnds } from '../scanning/policy-ends.js'
 import type { StorageParts } from '../storage/parts.js'
 import { countIn, lastOf, uniformSlices, type Slice } from '../values/chunks.js'
 import { later } from '../loss/expiry-marks.js'
@@ -53,7 +54,10 @@ export class Removals {
   /** The revision of the durable filters for which loss tracking was last started. */
   #trackedFor: number | undefined
 
-  constructor(private readonly needs: StorageParts) {}
+  constructor(
+    private readonly needs: StorageParts,
+    private readonly policyEnds: Pick<PolicyEnds, 'removed'>,
+  ) {}
 
   get isSpent(): boolean {
     return this.#budget <= 0
@@ -197,6 +201,7 @@ export class Removals {
     cause?: LossCause,
   ): void {
     if (rules.isPurged(topic, span)) return
+    this.policyEnds.removed(topic, span.timestamp)
     const { lossLedger } = this.needs
     const cursors = rules.cursorsOf(topic)
     const pending =

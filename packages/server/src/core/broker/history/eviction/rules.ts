@@ -9,6 +9,7 @@ import { backlogRanges } from '../../durable/backlog.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import { durableCursors, durableStart } from '../../durable/rows.js'
 import { firstWhere } from '../../common/first-where.js'
+import type { PolicyEnds } from '../scanning/policy-ends.js'
 import type { RulesNeeds } from '../storage/parts.js'
 import { isReliable } from '../values/reliability.js'
 import { partsOf, type Reliability, type Slice } from '../values/chunks.js'
@@ -89,7 +90,6 @@ export class Rules {
   /**
    * @param durable the filters with undelivered messages. It must already include those of MQTT sessions; those of
    * groups and devices are updated here.
-   * @param endOf returns the timestamp up to which a policy's byte limit excludes messages
    * @param cutoffOf returns the timestamp up to which a topic's messages expired under an earlier policy
    * @param upTo the highest log index that these rules will be applied to
    */
@@ -98,7 +98,7 @@ export class Rules {
     private readonly ages: Pick<MessageAges, 'olderThan'>,
     readonly durable: PendingFilters,
     users: Pick<PendingUsers, 'before'>,
-    private readonly endOf: (policy: RetentionPolicy) => Timestamp,
+    private readonly ends: Pick<PolicyEnds, 'counts' | 'known'>,
     private readonly cutoffOf: (topic: string) => Timestamp,
     private readonly upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
@@ -258,6 +258,7 @@ export class Rules {
     const isWithinShare = newer.bytes < this.shareBytes
     const isWithinLimit = policy === undefined ? isWithinShare : newer.count < policy.messages
     if (isWithinLimit && !this.#isExpiredUnder(policy, topic, span)) return 'all'
+    if (policy !== undefined && this.ends.counts(policy, topic, span.timestamp)) return 'all'
     if (!this.#mayBePending(span)) return 'none'
     if (isWithinShare && overlaps(this.#userBacklogs, span.first, span.index)) return 'all'
     const { all, reliable, leased } = this.cursorsOf(topic)
@@ -305,7 +306,8 @@ export class Rules {
     if (policy === undefined && index <= this.old.oldUpTo && index > 0) return true
     if (timestamp <= this.cutoffOf(topic)) return true
     return (
-      timestamp <= this.expiredUpTo(policy?.ageMs) || (policy !== undefined && timestamp < this.endOf(policy))
+      timestamp <= this.expiredUpTo(policy?.ageMs) ||
+      (policy !== undefined && timestamp < this.ends.known(policy))
     )
   }
 

@@ -51,12 +51,8 @@ export class History {
       ...needs,
       duplicates: this.duplicates,
       scan: (query) => this.inTimeOrder(query),
-      hiddenUpTo: (topic) =>
-        Math.max(
-          needs.policies.purgedUpTo(topic || undefined),
-          this.beyondAgeOrCount(topic),
-          this.cutoffFloors.of(topic),
-        ),
+      revision: () => this.revisionUpTo(Infinity),
+      cutoffOf: (topic) => this.cutoffFloors.of(topic),
     })
     this.cutoffFloors = new CutoffFloors(needs, this.policyEnds, this.duplicates)
   }

@@ -1,172 +1,274 @@
 /**
- * Finds the boundary of a retention policy's byte limit: the newest message that does not fit, counting both the log
- * and the history. The history keeps that message, hidden from readers, so that the boundary can be found again after a
- * restart, or by a server that copies the history.
+ * Keeps the boundary of each retention policy's byte limit up to date: the newest message that does not fit. The history
+ * keeps that message, hidden from readers, so that a server that copies the history finds the same boundary.
  */
-import { broadcastFilter, type Timestamp } from '@jwp/protocol'
+import {
+  broadcastFilter,
+  filterCovers,
+  filtersOverlap,
+  isDeadLetterTopic,
+  type LogIndex,
+  type LogRun,
+  type Timestamp,
+} from '@jwp/protocol'
+import { timestampAt, topicAt } from '@jwp/protocol/internal'
+import { earliest } from '../../../base/earliest.js'
+import type { LogProjection, Restart } from '../../../replication/services.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
+import { maxSizeOf } from '../segments/envelope.js'
 import type { StorageParts } from '../storage/parts.js'
-import { maxRecordBytes, maxRecordCount } from '../segments/record.js'
-import { maxShrinkage } from '../segments/envelope.js'
-import { startOf, stretchOf, totalsOf, type Stretch } from '../segments/series.js'
-import { merge, Selection, unbounded, type Found, type Query } from '../values/scan.js'
+import { ByteCount, type ByteCountNeeds } from './byte-count.js'
 import type { Duplicates } from './duplicates.js'
-import type { TopicRow } from '../storage/topic-rows.js'
+import { formerEndOf } from './former-ends.js'
 
-export interface PolicyEndsNeeds extends StorageParts {
+export interface PolicyEndsNeeds extends StorageParts, Pick<ByteCountNeeds, 'revision' | 'scan'> {
   readonly duplicates: Pick<Duplicates, 'of' | 'uniqueSeriesOf'>
-  readonly scan: (query: Query) => Iterable<Found>
-  /** The timestamp up to which purges and the policy's other limits hide a topic's messages. */
-  readonly hiddenUpTo: (topic: string) => Timestamp
+  /** The timestamp up to which a topic's messages expired under an earlier policy. */
+  readonly cutoffOf: (topic: string) => Timestamp
 }
 
-/**
- * If finding the boundary of a policy's byte limit takes more steps than this, the result is reused for a while, so
- * that searching takes a small share of CPU time.
- */
-const freeSteps = 2_000
-const stepsPerMs = 50
-const runsPerStep = 16
+/** Counting runs at full speed for this long, and readers wait for it. After that it pauses between its turns. */
+const urgentMs = 2_000
+const pauseMs = 60
+/** After a count that took longer than this, a stale one is repeated only after twenty times its duration. */
+const freeUs = 5_000
+const restMsPerUs = 0.02
+/** A request with more filters is taken to overlap every policy. */
+const maxCompared = 16
 
-/**
- * A retention policy's byte limit is enforced exactly up to this size, by reading the messages. Larger limits are
- * enforced by the sizes in the indexes, which include each message's overhead.
- */
-const maxExactBytes = 2_097_152
-
-/** A message must not count less in the history than in the log, or the boundary would move back as the log drains. */
-const sizeOf = ({ count, bytes }: Pick<Stretch, 'bytes' | 'count'>): number => bytes + count * maxShrinkage
-const maxSeriesSize = sizeOf({ count: maxRecordCount, bytes: maxRecordBytes })
-
-interface End {
-  /**
-   * The policy's byte limit and the log's epoch when `upTo` was computed. While both are unchanged, `upTo` only
-   * increases.
-   */
-  readonly basis: string
-  readonly revision: string
-  readonly upTo: Timestamp
-  readonly untilMs: number
+/** The state of one byte limit. */
+interface Limit {
+  readonly policy: RetentionPolicy
+  count: ByteCount | undefined
+  /** The cost of the last backward scan. */
+  beginningUs: number
+  behindSinceMs: number | undefined
+  pausedUntilMs: number
 }
 
-export class PolicyEnds {
-  /** The last search result for each policy, by filter. */
-  readonly #ends = new Map<string, End>()
-  #version = 0
-  #limited = 0
-  #steps = 0
+export class PolicyEnds implements LogProjection {
+  /** By filter. The limit that has waited longest for a step comes first. */
+  readonly #limits = new Map<string, Limit>()
+  readonly #behind = new Set<Limit>()
+  #version = -1
+  #wasSettled = true
+  /** What the counts depend on besides policies and purges. */
+  #sources: readonly unknown[] = []
 
   constructor(private readonly needs: PolicyEndsNeeds) {}
 
-  /** The cached timestamp up to which the policy's byte limit excludes messages. It may be out of date. */
+  /** Call once the stored log has been applied. */
+  start(): void {
+    const { storedHistory, policies, commit } = this.needs
+    const { ends } = storedHistory
+    if (ends.index > commit.applied) ends.upTo.clear()
+    if (ends.index > commit.applied || ends.former !== undefined) ends.index = commit.applied
+    if (ends.former === undefined) return
+    for (const policy of policies.all().filter(({ bytes }) => bytes < Infinity))
+      ends.upTo.set(policy.filter, formerEndOf(this.needs, policy, ends.former.chunks))
+    ends.former = undefined
+  }
+
+  /** The timestamp up to which the policy's byte limit excludes messages, as far as it has been worked out. */
   known(policy: RetentionPolicy): Timestamp {
-    return policy.bytes === Infinity ? 0 : (this.#last(policy)?.upTo ?? 0)
+    return this.#limitOf(policy) === undefined
+      ? 0
+      : (this.needs.storedHistory.ends.upTo.get(policy.filter) ?? 0)
   }
 
-  /**
-   * The timestamp up to which the policy's byte limit excludes messages. Call only while no additions to the history
-   * are staged.
-   */
+  /** Like `known`, but first catches up as far as the turn's budget allows. */
   of(policy: RetentionPolicy): Timestamp {
-    if (policy.bytes === Infinity) return 0
-    const { storedHistory, commit, time } = this.needs
-    const last = this.#last(policy)
-    const revision = `${commit.applied} ${storedHistory.revision} ${storedHistory.imports}`
-    if (last !== undefined && (last.revision === revision || time.nowMs < last.untilMs)) return last.upTo
-    this.#steps = 0
-    const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#bySizes(policy)
-    const upTo = Math.max(last?.upTo ?? 0, found)
-    const untilMs = time.nowMs + ((this.#steps - freeSteps) * this.#limited) / stepsPerMs
-    this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, upTo, untilMs })
-    return upTo
+    const limit = this.#limitOf(policy)
+    if (limit !== undefined && limit.count?.isBehind !== false) this.#advance(limit)
+    return this.known(policy)
   }
 
-  #last(policy: RetentionPolicy): End | undefined {
-    const { policies } = this.needs
-    if (this.#version !== policies.version) {
-      this.#version = policies.version
-      this.#limited = policies.all().filter(({ bytes }) => bytes < Infinity).length
-      this.#ends.clear()
+  /** Whether a reader should wait, because it might get messages that exceed a byte limit. It waits only briefly. */
+  isCounting(filters: readonly string[], broadcasts: boolean): boolean {
+    this.#review()
+    for (const limit of this.#limits.values()) {
+      const { filter } = limit.policy
+      if (limit.count?.isBehind === false) continue
+      const overlaps = filters.length > maxCompared || filters.some((each) => filtersOverlap(each, filter))
+      if (filter === broadcastFilter ? !broadcasts : !overlaps) continue
+      this.#advance(limit)
+      if (this.needs.time.nowMs < (limit.behindSinceMs ?? -Infinity) + urgentMs) return true
     }
-    const end = this.#ends.get(policy.filter)
-    return end?.basis === this.#basisOf(policy) ? end : undefined
+    return false
   }
 
-  /** The cache key includes the epoch, because a partition merge gives messages new timestamps. */
-  #basisOf({ bytes }: RetentionPolicy): string {
-    return `${bytes} ${this.needs.log.lastEpoch}`
+  /** Whether a byte limit's total includes this message. It should then stay until it has been subtracted. */
+  counts({ filter }: RetentionPolicy, topic: string, timestamp: Timestamp): boolean {
+    const count = this.#limits.get(filter)?.count
+    return count !== undefined && !count.isStale && count.has(topic, timestamp)
   }
 
-  #topicsOf({ filter }: RetentionPolicy, hiddenUpTo: (topic: string) => Timestamp): Selection {
-    return new Selection([filter], filter === broadcastFilter, (topic) => {
-      this.#steps++
-      return this.needs.policies.of(topic || undefined)?.filter === filter ? hiddenUpTo(topic) : Infinity
-    })
+  /** Call when a topic's messages up to this timestamp are removed. */
+  removed(topic: string, timestamp: Timestamp): void {
+    const count = this.#countOf(topic)
+    if (count?.has(topic, timestamp) === true) count.isStale = true
   }
 
-  #exactly(policy: RetentionPolicy): Timestamp {
-    const selection = this.#topicsOf(policy, this.needs.hiddenUpTo)
-    let left = policy.bytes
-    for (const { run } of this.needs.scan({ ...unbounded, selection, isBackward: true })) {
-      this.#steps++
-      if (run === undefined) continue
-      for (let k = run.count - 1; k >= 0; k--)
-        if ((left -= run.ends[k]! - run.bodyStart(k)) < 0) return run.firstTimestamp + k
+  /** Brings all limits up to date, as far as the turn's budget allows. */
+  advance(): void {
+    this.#review()
+    let isFirst = true
+    for (const limit of [...this.#limits.values()]) {
+      if (limit.count?.hasWork === false || !this.#advance(limit, isFirst)) continue
+      isFirst = false
+      this.#limits.delete(limit.policy.filter)
+      this.#limits.set(limit.policy.filter, limit)
     }
-    return 0
   }
 
-  #bySizes(policy: RetentionPolicy): Timestamp {
-    const { storedHistory, log, logTopics, policies, duplicates } = this.needs
-    if (sizeOf(storedHistory.topics) + log.bytes <= policy.bytes) return 0
-    const selection = this.#topicsOf(policy, (topic) => policies.purgedUpTo(topic || undefined))
-    const { upTo, left, runs } = logTopics.newestWithin(policy.bytes, selection, storedHistory.endIn(log))
-    this.#steps += runs / runsPerStep
-    if (left < 0) return upTo
-    const rows = [...storedHistory.topics.matching(selection)].filter(
-      ({ topic, count }) => count > 0 && selection.floorOf(topic) < Infinity,
+  /** When `advance` must continue unfinished work. */
+  get nextMs(): number | undefined {
+    let nextMs: number | undefined
+    for (const { pausedUntilMs } of this.#behind) nextMs = earliest(nextMs, pausedUntilMs)
+    return nextMs
+  }
+
+  applyActivities(run: LogRun, first: LogIndex): void {
+    if (this.#limits.size === 0) return
+    const { voids } = this.needs.persistent
+    for (let [from, to] = [0, 0]; from < run.count; from = to) {
+      to = voids.seriesEnd(run, first, from)
+      if (voids.has(first + from) && ++from === to) continue
+      const topic = topicAt(run, from) ?? ''
+      this.#countOf(topic)?.add(
+        topic,
+        timestampAt(run, from),
+        to - from,
+        run.ends[to - 1]! - run.bodyStart(from),
+      )
+    }
+  }
+
+  /** The other side of a partition may have had a higher limit, and a merge gives messages new timestamps. */
+  truncateTo(end: LogIndex, removed: readonly LogRun[]): void {
+    if (removed.length > 0) this.#forgetAfter(end)
+  }
+
+  restart({ common }: Restart): void {
+    if (common < this.needs.commit.applied) return this.#forgetAfter(common)
+    for (const limit of this.#limits.values()) this.#stop(limit)
+  }
+
+  #forgetAfter(end: LogIndex): void {
+    const { ends } = this.needs.storedHistory
+    ends.upTo.clear()
+    ends.index = Math.min(ends.index, end)
+    this.#limits.clear()
+    this.#behind.clear()
+    this.#version = -1
+  }
+
+  #countOf(topic: string): ByteCount | undefined {
+    const policy = this.#limits.size === 0 ? undefined : this.needs.policies.of(topic || undefined)
+    return policy && this.#limits.get(policy.filter)?.count
+  }
+
+  /** While a truncated policy change is held, a filter's topics can have different limits. The others then get none. */
+  #limitOf({ filter, bytes }: RetentionPolicy): Limit | undefined {
+    if (bytes === Infinity) return undefined
+    this.#review()
+    const limit = this.#limits.get(filter)
+    return limit?.policy.bytes === bytes ? limit : undefined
+  }
+
+  /** Discards the counts and boundaries that are no longer valid. */
+  #review(): void {
+    const { storedHistory, policies } = this.needs
+    if (this.#version !== policies.version) this.#reviewPolicies()
+    const { imports, damagedRanges, skips } = storedHistory
+    if (this.#sources[0] === imports && this.#sources[1] === damagedRanges && this.#sources[2] === skips.rows)
+      return
+    const hasMerged = this.#sources[2] !== skips.rows
+    this.#sources = [imports, damagedRanges, skips.rows]
+    for (const limit of this.#limits.values())
+      if (hasMerged) this.#stop(limit)
+      else if (limit.count !== undefined) limit.count.isStale = true
+  }
+
+  #reviewPolicies(): void {
+    const { storedHistory, policies, purges } = this.needs
+    const { ends } = storedHistory
+    const [changed, purged] = [policies.rows, purges.rows].map((rows) =>
+      [...rows].filter(([, { index }]) => index > ends.index),
     )
-    const repeated = totalsOf(rows.flatMap(({ topic }) => duplicates.of(topic)))
-    const excess = { bytes: sizeOf(totalsOf(rows)) - sizeOf(repeated) - left }
-    if (excess.bytes <= 0) return 0
-    let end = 0
-    for (const found of merge(
-      rows.map((row) => this.#subtract(row, excess, rows.length * maxSeriesSize)),
-      false,
-    )) {
-      if (excess.bytes <= 0) break
-      if (found.run === undefined) end = found.timestamp
+    for (const [, { index }] of [...changed!, ...purged!]) ends.index = Math.max(ends.index, index)
+    const isSettled = this.#wasSettled && policies.isSettled
+    this.#wasSettled = policies.isSettled
+    this.#version = policies.version
+    for (const filter of new Set([...ends.upTo.keys(), ...this.#limits.keys()])) {
+      const limit = this.#limits.get(filter)
+      const others = changed!.map(([other]) => other).filter((other) => filtersOverlap(other, filter))
+      const isPurged = purged!.some(([other]) => isDeadLetterTopic(filter) || filtersOverlap(other, filter))
+      if (limit !== undefined && (!isSettled || others.length > 0 || isPurged)) this.#stop(limit)
+      // With other limits or other topics, the boundary is found anew. Cutoffs keep hidden what had expired.
+      if (isSettled && others.every((other) => other !== filter && filterCovers(other, filter))) continue
+      ends.upTo.delete(filter)
+      this.#limits.delete(filter)
     }
-    return end
+    for (const { filter } of policies.all()) {
+      const policy = policies.covering(filter)!
+      const limit = { policy, count: undefined, beginningUs: 0, behindSinceMs: undefined, pausedUntilMs: 0 }
+      if (policy.bytes < Infinity && !this.#limits.has(filter)) this.#limits.set(filter, limit)
+    }
+  }
+
+  #stop(limit: Limit): void {
+    Object.assign(limit, { count: undefined, behindSinceMs: undefined, pausedUntilMs: 0 })
+    this.#behind.delete(limit)
   }
 
   /**
-   * Yields timestamps of the topic's messages, oldest first. When the caller moves past one, the size of the messages up
-   * to it is subtracted from `excess`.
-   * @param fineBytes above this excess the steps are long, since the boundary is still far in every topic
+   * @param isOwed take a step even if the turn's budget is spent
+   * @returns whether a step was taken
    */
-  *#subtract(
-    { topic, oldestTimestamp }: TopicRow,
-    excess: { bytes: number },
-    fineBytes: number,
-  ): Generator<Found> {
-    yield { index: 0, timestamp: oldestTimestamp }
-    for (const series of this.needs.duplicates.uniqueSeriesOf(topic)) {
-      const whole = { ...series, timestamp: series.lastTimestamp + 1 - series.count }
-      const parts = excess.bytes > fineBytes + sizeOf(series) ? [whole] : series.stretches
-      for (const part of parts) {
-        const singles = 'record' in part && sizeOf(part) >= excess.bytes ? singlesOf(part) : [part]
-        for (const each of singles) {
-          this.#steps++
-          yield { index: 0, timestamp: each.timestamp + each.count - 1 }
-          excess.bytes -= sizeOf(each)
-        }
-      }
+  #advance(limit: Limit, isOwed = false): boolean {
+    const { storedHistory, log, time, turnBudget } = this.needs
+    if (limit.count?.isStale === true && !limit.count.isBeginning) {
+      this.#stop(limit)
+      if (limit.beginningUs > freeUs) limit.pausedUntilMs = time.nowMs + limit.beginningUs * restMsPerUs
     }
+    if (time.nowMs < limit.pausedUntilMs) return false
+    if (limit.count === undefined && maxSizeOf(storedHistory.topics) + log.bytes <= limit.policy.bytes)
+      return false
+    const count = (limit.count ??= this.#begin(limit))
+    const wasBehind = this.#behind.delete(limit)
+    const mayStep = isOwed || !turnBudget.isSpent
+    const isDone = mayStep && turnBudget.run(this.#stepsOf(limit, count)).done === true
+    storedHistory.ends.upTo.set(limit.policy.filter, count.upTo)
+    // If the work has ended, the next turn is for the readers that have waited.
+    if (wasBehind || !isDone) turnBudget.defer()
+    limit.behindSinceMs = isDone ? undefined : (limit.behindSinceMs ?? time.nowMs)
+    if (isDone) return true
+    this.#behind.add(limit)
+    if (mayStep && time.nowMs >= limit.behindSinceMs! + urgentMs) limit.pausedUntilMs = time.nowMs + pauseMs
+    return mayStep
+  }
+
+  /** The rest of the round in progress, and another one for the messages that have arrived since it began. */
+  *#stepsOf(limit: Limit, count: ByteCount): Generator<number, void> {
+    for (let rounds = 0; rounds < 2 && !(count.isStale && !count.isBeginning) && count.hasWork; rounds++)
+      for (let round = count.round, step; !(step = round.next()).done; yield step.value)
+        if (count.isBeginning) limit.beginningUs += step.value
+  }
+
+  #begin(limit: Limit): ByteCount {
+    const { storedHistory, log, commit, policies, purges, scan, revision, cutoffOf } = this.needs
+    const { policy } = limit
+    const hiddenUpTo = (topic: string): Timestamp =>
+      policies.of(topic || undefined)?.filter === policy.filter
+        ? Math.max(policies.purgedUpTo(topic || undefined), cutoffOf(topic))
+        : Infinity
+    const agedUpTo = (): Timestamp => storedHistory.ages.olderThan(policy.ageMs)
+    // History and purges from a partition whose clock was ahead can reach beyond this log.
+    let from = log.at(commit.applied)?.timestamp ?? log.baseline().lastTimestamp
+    for (const { toTimestamp } of storedHistory.coverage) from = Math.max(from, toTimestamp)
+    for (const { before } of purges.rows.values()) from = Math.max(from, before)
+    limit.beginningUs = 0
+    return new ByteCount({ scan, revision, hiddenUpTo, agedUpTo }, policy, this.known(policy), from)
   }
 }
-
-const singlesOf = (stretch: Stretch): Stretch[] =>
-  Array.from({ length: stretch.count }, (_, k) =>
-    stretchOf(stretch.record, startOf(stretch) + k, startOf(stretch) + k + 1),
-  )

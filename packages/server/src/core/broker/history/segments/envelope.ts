@@ -30,6 +30,10 @@ export const maxPackedBytes = 1_024
 /** The most by which a packed message, with its header and posting, can be shorter than its body. */
 export const maxShrinkage = 64
 
+/** An upper bound for the size of the bodies of stored messages. */
+export const maxSizeOf = ({ count, bytes }: { count: number; bytes: number }): number =>
+  bytes + count * maxShrinkage
+
 export function pack(writer: ByteWriter, body: Uint8Array): void {
   writer.reserve(body.length + 2 * phrases.length)
   let at = 0

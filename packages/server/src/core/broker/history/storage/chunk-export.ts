@@ -29,10 +29,12 @@ const maxSpan = 2 ** 31
 /** What format 1 counts for a chunk's index rows. */
 const rowBytes = 256
 
+/** @param scale multiplies the limits of a part */
 export function exportChunks(
   store: SegmentStore,
   records: readonly (readonly [string, TopicRecord])[],
   state: HistoryState,
+  scale = 1,
 ): HistoryCopy {
   const snapshot = store.snapshot()
   const known = new Set([...store.segments.byId.values()].flatMap(({ damage }) => damage))
@@ -46,7 +48,7 @@ export function exportChunks(
         [...state.coverage, ...damageIn(extent.segment).map(({ range }) => range)]
           .filter(({ epoch }) => epoch === extent.epoch)
           .flatMap(({ from, to }) => [from, to])
-      for (const slices of batchesIn(store, snapshot, extent, holes)) {
+      for (const slices of batchesIn(store, snapshot, extent, holes, scale)) {
         const [oldest, newest] = [slices[0]!, slices.at(-1)!]
         const batch: Batch = {
           epoch: extent.epoch,
@@ -98,6 +100,7 @@ function* batchesIn(
   snapshot: Snapshot,
   extent: Extent,
   boundaries: () => LogIndex[],
+  scale: number,
 ): Generator<Slice[]> {
   assertOpen(snapshot)
   const { damage } = store.segments.byId.get(extent.segment)!
@@ -109,7 +112,10 @@ function* batchesIn(
     const endAfter = (index: LogIndex): LogIndex =>
       boundaries().reduce((least, it) => (it >= index ? Math.min(least, it) : least), index + maxSpan)
     if (damageCount !== damage.length && slices.length > 0) end = endAfter(slices[0]!.index)
-    if (slices.length > 0 && (found.index > end || bytes >= partBytes || topics.size >= partTopics)) {
+    if (
+      slices.length > 0 &&
+      (found.index > end || bytes >= scale * partBytes || topics.size >= scale * partTopics)
+    ) {
       yield slices
       ;[slices, topics, bytes] = [[], new Set(), 0]
     }

@@ -5,6 +5,7 @@ import type { Damaged } from '../segments/segment.js'
 import { SegmentStore } from '../segments/segment-store.js'
 import { decodeSlices, inLogOrder, type Slice } from '../values/chunks.js'
 import type { Range } from '../values/ranges.js'
+import type { FormerChunks } from './former-chunks.js'
 import { emptyState, withDamage, type HistoryState } from './state.js'
 import type { Chunk, TopicRecord } from '../values/chunk-store.js'
 import { TopicRows } from './topic-rows.js'
@@ -88,12 +89,19 @@ export class ChunkImport {
   /**
    * Begins the last write.
    * @param moment when the state was current; default: now
+   * @param formerChunks lets the server find what the release that wrote the chunks had expired by size
    */
-  finish(records: Iterable<readonly [string, TopicRecord]>, state: unknown, moment?: Moment): FileWrite {
+  finish(
+    records: Iterable<readonly [string, TopicRecord]>,
+    state: unknown,
+    moment?: Moment,
+    formerChunks?: FormerChunks,
+  ): FileWrite {
     this.#topics.adopt(records)
     this.#sealAll()
     const final = withDamage((state as HistoryState | undefined) ?? emptyState, this.#takeDamage())
-    return this.#store.takeWrite(final, moment, true)
+    const ends = formerChunks === undefined ? { ends: { index: 0, upTo: [] } } : { formerChunks }
+    return this.#store.takeWrite(final.ends === undefined ? { ...final, ...ends } : final, moment, true)
   }
 
   /** Includes what the store has lost of an earlier, interrupted import. */

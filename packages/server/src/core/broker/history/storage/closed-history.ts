@@ -24,8 +24,9 @@ export class ClosedHistory {
     return (this.#state = withDamage(this.#state, this.store.segments.damage.splice(0)))
   }
 
-  copy(): HistoryCopy {
-    return exportChunks(this.store, this.topics.records(), this.state)
+  /** @param scale makes the batches this many times as large */
+  copy(scale = 1): HistoryCopy {
+    return exportChunks(this.store, this.topics.records(), this.state, scale)
   }
 
   /** Yields writes that give back the space of dead messages, while the disk is short of it. */

@@ -316,25 +316,25 @@ export class LogTopics implements LogProjection {
 
   /**
    * Walks backwards over the selected messages after `afterIndex`, until they exceed `bytes`.
-   * @returns the bytes left and the runs visited. If `left` is negative, `upTo` is roughly the newest timestamp that
+   * @returns the bytes left. If `left` is negative, `upTo` is roughly the newest timestamp that
    * does not fit.
    */
   newestWithin(
     bytes: number,
     selection: Query['selection'],
     afterIndex: LogIndex,
-  ): { left: number; upTo: Timestamp; runs: number } {
-    let [left, runs] = [bytes, 0]
+  ): { left: number; upTo: Timestamp } {
+    let left = bytes
     for (const { topics, start, indexes, timestamps, counts, sizes } of this.#pages.toReversed())
-      for (let k = topics.length - 1; k >= start; k--, runs++) {
+      for (let k = topics.length - 1; k >= start; k--) {
         const last = timestamps[k]! + counts[k]! - 1
         if (last <= selection.floorOf(topics[k]!.topic)) continue
         const count = Math.max(0, Math.min(counts[k]!, indexes[k]! + counts[k]! - 1 - afterIndex))
         const each = sizes[k]! / counts[k]! - entryOverheadBytes
-        if (count * each > left) return { left: -1, upTo: last - Math.floor(left / each), runs }
+        if (count * each > left) return { left: -1, upTo: last - Math.floor(left / each) }
         left -= count * each
       }
-    return { left, upTo: 0, runs }
+    return { left, upTo: 0 }
   }
 
   /** The number of selected messages after this index. */

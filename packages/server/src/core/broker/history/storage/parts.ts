@@ -6,6 +6,7 @@ import type { StoredHistory } from './stored-history.js'
 import type { LogTopics } from './log-topics.js'
 import type { TableParts } from '../../mqtt-sessions/parts.js'
 import type { PendingFilter } from '../../mqtt-sessions/rows.js'
+import type { Purges } from '../../retention/purges.js'
 import type { FileWrite } from '../segments/files.js'
 import type { HistoryWrite } from '../values/chunk-store.js'
 
@@ -27,4 +28,5 @@ export interface StorageParts extends CommonParts, RulesNeeds {
   readonly outbox: CommonParts['outbox'] & Effects<HistoryEffect>
   readonly storedHistory: StoredHistory
   readonly logTopics: LogTopics
+  readonly purges: Pick<Purges, 'rows'>
 }

@@ -1,11 +1,12 @@
 /** What the history stores besides its messages and topics. Backups and format 1 hold the same object. */
-import type { LossStatus, Timestamp } from '@jwp/protocol'
+import type { LogIndex, LossStatus, Timestamp } from '@jwp/protocol'
 import { Damage, type DamageRow } from '../loss/damage.js'
 import type { ExpiryMarkRows, NamedLosses } from '../loss/expiry-marks.js'
 import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
 import type { Damaged } from '../segments/segment.js'
 import type { AgeMark } from '../values/message-ages.js'
 import { without, type Range } from '../values/ranges.js'
+import type { FormerChunks } from './former-chunks.js'
 
 export interface HistoryState {
   readonly coverage: readonly Range[]
@@ -19,6 +20,13 @@ export interface HistoryState {
   readonly damage?: readonly DamageRow[]
   /** The loss counts, stored so that operators still see them after a restart. */
   readonly losses?: readonly LossStatus[]
+  /** The boundaries of byte limits. Absent in state that releases up to feature level 7 wrote. */
+  readonly ends?: {
+    readonly index: LogIndex
+    readonly upTo: readonly (readonly [filter: string, Timestamp])[]
+  }
+  /** Takes the place of `ends` from a migration until the server has started. */
+  readonly formerChunks?: FormerChunks
   readonly untracked: Timestamp
   readonly ages: readonly AgeMark[]
 }

@@ -15,6 +15,7 @@ import { exportChunks, type HistoryCopy } from './chunk-export.js'
 import type { Slice } from '../values/chunks.js'
 import { MessageAges } from '../values/message-ages.js'
 import { union, within, without, type Range } from '../values/ranges.js'
+import type { FormerChunks } from './former-chunks.js'
 import type { HistoryState } from './state.js'
 import { StoreFiles } from './store-files.js'
 import { TopicRows } from './topic-rows.js'
@@ -22,12 +23,23 @@ import { TopicRows } from './topic-rows.js'
 /** Thrown when a scan has met damage, or its messages have moved. It must be opened again. */
 export class ScanInterrupted extends Error {}
 
+/** The boundaries of byte limits, which `PolicyEnds` maintains. */
+interface Ends {
+  /** They allow for the policy changes and purges up to this index. */
+  index: LogIndex
+  /** By filter. */
+  readonly upTo: Map<string, Timestamp>
+  /** Set while the boundaries of the release that wrote the history have yet to be found. */
+  former: { readonly chunks: FormerChunks | undefined } | undefined
+}
+
 export class StoredHistory {
   readonly topics = new TopicRows()
   readonly forgotten: ExpiryMarks
   readonly ages = new MessageAges()
   readonly damage: Damage
   readonly skips = new Skips()
+  readonly ends: Ends = { index: 0, upTo: new Map(), former: undefined }
   store: SegmentStore
   /** A lower bound of the time between the previous process's last write and the opening of the store. */
   readonly downtimeMs: number
@@ -77,6 +89,8 @@ export class StoredHistory {
     this.skips.add(state.skips, state.skipOrigins, state.skipTopics)
     this.forgotten.merge(state.forgotten, state.tracked, undefined, state.byName)
     this.ages.add(state.ages, this.downtimeMs)
+    const former = state.ends === undefined ? { chunks: state.formerChunks } : undefined
+    this.ends = { index: state.ends?.index ?? 0, upTo: new Map(state.ends?.upTo), former }
   }
 
   /** Changes whenever the messages or the coverage do, except by appending to the end. */
@@ -130,6 +144,7 @@ export class StoredHistory {
       byName,
       damage: this.damage.rows,
       ages: this.ages.marks,
+      ends: { index: this.ends.index, upTo: [...this.ends.upTo] },
     }
   }
 

@@ -1,9 +1,9 @@
 /** Moves messages from the log to the history, schedules eviction, and hands each write to the store. */
-import { maxBatchBytes, type LogEntry, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { maxBatchBytes, type LogEntry, type LogIndex } from '@jwp/protocol'
+import { earliest } from '../../../base/earliest.js'
 import type { OldEntries } from '../../../replication/host.js'
 import { type LogProjection, type Restart } from '../../../replication/services.js'
 import type { OldestBacklog } from '../../durable/backlog.js'
-import type { RetentionPolicy } from '../../retention/policies.js'
 import { MemoryFiles } from '../segments/memory-files.js'
 import type { Slice } from '../values/chunks.js'
 import { Admission } from '../eviction/admission.js'
@@ -50,6 +50,7 @@ export class HistoryWriter implements LogProjection {
   /** The missing history ranges that have already been reported to the operator. */
   #reported: readonly Range[] = []
   #nextHolesMs = 0
+  #nextCountMs = 0
   #nextExpiryMs = 0
   #pausedUntilMs = 0
   #nextAgesMs = 0
@@ -66,7 +67,7 @@ export class HistoryWriter implements LogProjection {
   constructor(private readonly needs: HistoryWriterNeeds) {
     this.#sessions = new PendingSessions(needs.persistent, this.#durable)
     this.#users = new PendingUsers(needs.presence, needs.options.limits.offline)
-    this.#removals = new Removals(needs)
+    this.#removals = new Removals(needs, needs.history.policyEnds)
     this.#eviction = new Eviction(needs, this.#removals)
     this.#expiry = new Expiry(needs, this.#removals)
   }
@@ -123,9 +124,11 @@ export class HistoryWriter implements LogProjection {
   }
 
   tick(): void {
-    const { storedHistory, time, log, policies, lossLedger } = this.needs
+    const { storedHistory, history, time, log, policies, lossLedger } = this.needs
     this.#resumeLosses()
     storedHistory.ages.look(log.lastTimestamp, time.nowMs)
+    if (time.nowMs >= Math.min(this.#nextCountMs, history.policyEnds.nextMs ?? Infinity))
+      this.#advanceByteLimits()
     if (storedHistory.isWriting) return
     this.#eviction.watchDisk(() => this.#rules())
     if (time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
@@ -143,6 +146,11 @@ export class HistoryWriter implements LogProjection {
   }
 
   nextDeadlineMs(): number | undefined {
+    const nextMs = earliest(this.#nextStepMs(), this.needs.history.policyEnds.nextMs)
+    return nextMs === undefined ? undefined : Math.max(this.needs.time.nowMs, nextMs)
+  }
+
+  #nextStepMs(): number | undefined {
     const { storedHistory, time, policies } = this.needs
     if (storedHistory.isWriting) return undefined
     const { nextMs } = storedHistory.store
@@ -229,11 +237,17 @@ export class HistoryWriter implements LogProjection {
     lossLedger.resume(storedHistory.earlierLosses, storedHistory.downtimeMs)
   }
 
+  #advanceByteLimits(): void {
+    this.#nextCountMs = this.needs.time.nowMs + expireEveryMs
+    this.needs.history.policyEnds.advance()
+  }
+
   #expire(): void {
     const { time, policies } = this.needs
     if (this.#enforcing !== policies.version) this.#expiry.restart()
     this.#enforcing = policies.version
     this.#eviction.recount()
+    this.#advanceByteLimits()
     const outcome = this.#expiry.advance(this.#rules())
     this.#nextExpiryMs = time.nowMs + (outcome === 'behind' ? 0 : expireEveryMs)
     if (outcome === 'ended') this.#finishEnforcing()
@@ -286,17 +300,13 @@ export class HistoryWriter implements LogProjection {
     const { cutoffFloors, policyEnds } = this.needs.history
     storedHistory.forgotten.addPolicies()
     const end = storedHistory.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    // While storing, reuse the cached timestamp at which each policy's byte limit ends. Recomputing it would count
-    // the messages being stored twice.
-    const endOf = (policy: RetentionPolicy): Timestamp =>
-      old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
     this.#sessions.update(end)
     const rules = new Rules(
       this.needs,
       storedHistory.ages,
       this.#durable,
       this.#users,
-      endOf,
+      policyEnds,
       (topic) => cutoffFloors.of(topic),
       end,
       old,

@@ -26,6 +26,12 @@ const oldDataFormat = 10
 /** The conversion gives up before it leaves other programs less disk space than this. */
 const minFreeBytes = 16_777_216
 
+/**
+ * Those releases count each chunk's overhead towards byte limits, and would expire messages if there were more chunks
+ * than they had made. The batches are therefore four times as large as theirs.
+ */
+const batchScale = 8
+
 export interface Downgraded {
   /** The number of messages converted. Undefined if the history had format 1 already. */
   readonly messages: number | undefined
@@ -78,7 +84,7 @@ async function convert(
   const target = await openFolder(options, draftFolder)
   const { freeBytes } = target
   try {
-    await writeOldHistory(target, history.copy().parts, history.moment, (bytes) => {
+    await writeOldHistory(target, history.copy(batchScale).parts, history.moment, (bytes) => {
       onProgress(bytes)
       if (bytes > 0 && target.freeBytes < minFreeBytes)
         throw new CannotStart(

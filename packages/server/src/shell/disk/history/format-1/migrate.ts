@@ -8,6 +8,7 @@ import { statSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import {
   ChunkImport,
+  formerChunksOf,
   MemoryFiles,
   UnusableManifest,
   type ByteRange,
@@ -116,9 +117,16 @@ async function convert(options: HistoryOptions, isNew: boolean, warn: (info: str
       reportedMs = performance.now()
       onProgress(`migrating the history: ${inMebibytes(bytes)} of ${inMebibytes(survey.bytes)}`)
     }
-    await files.write(chunks.finish(old.topics(), old.state, old.moment))
+    const topics = [...old.topics()]
+    await files.write(
+      chunks.finish(topics, old.state, old.moment, formerChunksOf(chunksOf(old), topics.length)),
+    )
   }).finally(() => files.close())
   onProgress(`migrated ${inMebibytes(survey.bytes)} of history; to roll back, run jwp downgrade first`)
+}
+
+function* chunksOf(old: OldHistory): Generator<StoredChunk['chunk']> {
+  for (const batch of old.batches()) for (const { chunk } of batch) yield chunk
 }
 
 /** Frees the disk blocks that no chunk uses, which needs no free space and leaves the folder valid. */

@@ -1,0 +1,147 @@
+/** A byte limit counts each message as its body, at any size and in any store, and is enforced in short turns. */
+import { Random } from '@jwp/protocol'
+import test from 'ava'
+import { decodeSlices } from '#dist/core/broker/history/values/chunks.js'
+import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
+
+const seed = Number(process.env['PROPERTY_SEED'] ?? 1)
+
+/** What a stored message adds to its number and text. */
+const envelopeBytes = (() => {
+  const s = new HistoryCore()
+  s.publish('t', 1, '')
+  s.publish('busy', 30)
+  const [, content] = s.storedChunks.find(([{ topic }]) => topic === 't')!
+  return decodeSlices(content)[0]!.run.byteLength - '0'.length
+})()
+
+const sizeOf = (n: number, text: string) => envelopeBytes + `${n}${text}`.length
+
+const readers = new WeakMap<HistoryCore, ReturnType<HistoryCore['lone']['connect']>>()
+
+function readAll(s: HistoryCore, filter: string) {
+  const say = readers.get(s) ?? readers.set(s, s.lone.connect()).get(s)!
+  const numbers: number[] = []
+  for (let before, more = true; more;) {
+    const lines = say({ command: 'HISTORY', id: 1, filters: [filter], limit: 1_000, before })
+    const end = lines.at(-1)!
+    if (end['gap'] !== undefined) throw new Error(`a gap: ${JSON.stringify(end)}`)
+    numbers.unshift(...numbersOf(lines))
+    ;[before, more] = [end['before'], end['more'] === true]
+  }
+  return numbers
+}
+
+for (const medium of ['disk', 'memory'] as const)
+  for (const count of [300, 2_400])
+    test(`a byte limit of exactly ${count} messages keeps them all in ${medium}, and one byte less does not`, (t) => {
+      const s = new HistoryCore({ retentionBytes: 200_000 }, medium)
+      const text = 'x'.repeat(900)
+      const topicOf = (prefix: string) => (k: number) => `${prefix}/${k % 100}`
+      for (const [k, prefix] of ['fits', 'over'].entries()) {
+        const expected = range(k * count, (k + 1) * count)
+        const total = expected.reduce((sum, n) => sum + sizeOf(n, text), 0)
+        s.setPolicy(`${prefix}/#`, { bytes: total - k })
+        for (let at = 0; at < count; at += 300) s.publish(topicOf(prefix), 300, text)
+        t.deepEqual(readAll(s, `${prefix}/#`), expected.slice(k))
+      }
+      s.publish('busy', 300)
+      const last = medium === 'disk' ? s.restarted() : s
+      t.deepEqual(readAll(last, 'fits/#'), range(0, count))
+      t.deepEqual(readAll(last, 'over/#'), range(count + 1, 2 * count))
+      t.deepEqual(last.losses, {})
+    })
+
+test('a byte limit agrees with a model, beside count and age limits, backlogs, purges and restarts', (t) => {
+  for (let run = 0; run < 8; run++) {
+    const random = new Random(1_000 * seed + run)
+    const below = (limit: number) => random.below(limit)
+    let s = new HistoryCore({ retentionBytes: [20_000, 300_000][run % 2]! })
+    const limits = { bytes: 5_000 + below(40_000), ...(run % 3 === 1 && { messages: 1 + below(12) }) }
+    s.setPolicy('a/#', { ...limits, ...(run % 4 === 2 && { ageMs: 120_000 }) })
+    s.setPolicy('a/other', { messages: 1_000 })
+    if (run % 5 === 3) s.idleGroup('a/1')
+    let shown: { n: number; topic: string; bytes: number }[] = []
+    for (let step = 0; step < 50; step++) {
+      const choice = below(20)
+      if (choice === 0) s = s.restarted()
+      else if (choice === 1) {
+        const topic = `a/${below(6)}`
+        s.purge(topic)
+        shown = shown.filter((each) => each.topic !== topic)
+      } else if (choice === 2 && run % 4 === 2) {
+        s.lone.pass(140_000)
+        shown = []
+      } else if (choice < 7) s.publish(choice < 5 ? 'busy' : 'a/other', 25)
+      else {
+        const topics = range(0, 1 + below(20)).map(() => `a/${below(1 + below(6))}`)
+        const text = 'x'.repeat(below(1 + below(2_000)))
+        for (const [k, n] of s.publish((at) => topics[at]!, topics.length, text).entries())
+          shown.push({ n, topic: topics[k]!, bytes: sizeOf(n, text) })
+      }
+      const newer = new Map<string, number>()
+      let left = limits.bytes
+      shown = shown
+        .reverse()
+        .filter(
+          ({ topic }) =>
+            newer.set(topic, (newer.get(topic) ?? 0) + 1).get(topic)! <= (limits.messages ?? Infinity),
+        )
+        .filter(({ bytes }) => (left -= bytes) >= 0)
+        .reverse()
+      t.deepEqual(
+        range(0, 6).map((k) => readAll(s, `a/${k}`)),
+        range(0, 6).map((k) => shown.filter(({ topic }) => topic === `a/${k}`).map(({ n }) => n)),
+        `run ${run}, step ${step}`,
+      )
+    }
+    s.publish('busy', 400)
+    s.lone.pass(5_000)
+    const stored = s.storedChunks.filter(([{ topic }]) => /^a\/[02-5]$/.test(topic))
+    t.true(stored.reduce((sum, [{ count }]) => sum + count, 0) <= shown.length + 1, `run ${run}`)
+  }
+})
+
+/** Records how many bytes each turn reads from the history's files. */
+function watchReads(s: HistoryCore): number[] {
+  const turns = [0]
+  const [read, handle] = [s.files.read.bind(s.files), s.lone.core.handle.bind(s.lone.core)]
+  s.files.read = (...parts) => {
+    const bytes = read(...parts)
+    turns[turns.length - 1]! += bytes.length
+    return bytes
+  }
+  s.lone.core.handle = (input, nowMs) => {
+    const effects = handle(input, nowMs)
+    if (input.type === 'turn-ended') turns.push(0)
+    return effects
+  }
+  return turns
+}
+
+test('setting a byte limit on a large history takes many short turns, and a page waits for them', (t) => {
+  const s = new HistoryCore()
+  s.setPolicy('fleet/#', { ageMs: 86_400_000 })
+  const text = 'x'.repeat(2_000)
+  const all = range(0, 24).flatMap(() => s.publish((k) => `fleet/${k}`, 500, text))
+  const kept = all.slice(-10_000)
+  const turns = watchReads(s)
+  const bytes = kept.reduce((sum, n) => sum + sizeOf(n, text), 0)
+  s.lone.turnsAtOnce = 1
+  s.setPolicy('fleet/#', { bytes })
+  s.lone.turnsAtOnce = Infinity
+  const oldest = s.lone.connect()({ command: 'HISTORY', id: 1, filters: ['fleet/#'], limit: 3, after: 0 })
+  t.deepEqual(numbersOf(oldest), kept.slice(0, 3))
+  t.true(Math.max(...turns) < 8 * mebibyte, String(Math.max(...turns)))
+  t.true(turns.reduce((sum, each) => sum + each) > 20 * mebibyte)
+})
+
+test('keeping a large byte limit reads what expires, not what is stored', (t) => {
+  const s = new HistoryCore()
+  s.setPolicy('fleet/#', { bytes: 8 * mebibyte })
+  const publish = () => s.publish((k) => `fleet/${k % 50}`, 100, 'x'.repeat(1_000))
+  for (let k = 0; k < 100; k++) publish()
+  const turns = watchReads(s)
+  for (let k = 0; k < 10; k++) publish()
+  t.true(turns.reduce((sum, each) => sum + each) < 6 * mebibyte)
+})

@@ -1,0 +1,97 @@
+/** An upgrade and a rollback leave the same messages readable, under every kind of retention limit. */
+import { join } from 'node:path'
+import { connect } from '@jwp/client'
+import test from 'ava'
+import { ChatHistory, numbers, until } from '../support/chat-history.js'
+import { RealCluster } from '../support/real-cluster.js'
+import { buildOf } from '../support/releases.js'
+
+/** A message takes about 200 bytes. */
+const text = 'x'.repeat(100)
+
+/** `loses` says whether the older releases expire some of the messages. */
+const cases = {
+  'large-below': { limit: ['--bytes', '3MiB'], topics: 1, count: 12_000, loses: false },
+  'large-above': { limit: ['--bytes', '3MiB'], topics: 1, count: 15_900, loses: true },
+  'large-fleet': { limit: ['--bytes', '3MiB'], topics: 500, count: 13_500, loses: true },
+  'large-backlog': { limit: ['--bytes', '2049KiB'], topics: 20, count: 11_000, loses: true },
+  'small-below': { limit: ['--bytes', '64KiB'], topics: 7, count: 326, loses: false },
+  'small-above': { limit: ['--bytes', '64KiB'], topics: 7, count: 338, loses: true },
+  'count-below': { limit: ['--messages', '50'], topics: 3, count: 149, loses: false },
+  'count-above': { limit: ['--messages', '50'], topics: 3, count: 151, loses: true },
+  'age-below': { limit: ['--age', '1h'], topics: 3, count: 100, loses: false },
+  'age-above': { limit: ['--age', '1s'], topics: 3, count: 100, loses: true },
+}
+
+for (const release of ['fde71e2d', '806bf182'])
+  test(`an upgrade from release ${release} and a rollback keep the same messages readable under each kind of limit`, async (t) => {
+    const { jwp: old } = await buildOf(release)
+    const cluster = new RealCluster(t)
+    const chat = new ChatHistory(cluster)
+    const folder = join(cluster.folder, 'a')
+    const flags = ['--retention-bytes', '1MiB', '--level', 'keep', '--data', folder]
+    const start = (program?: string) =>
+      cluster.startServer('a', undefined, flags, program === undefined ? {} : { program })
+    const stop = async () => {
+      cluster.server('a').child.kill('SIGTERM')
+      t.is(await cluster.server('a').ended, 0)
+    }
+    const open = () => connect({ servers: [`localhost:${cluster.server('a').port}`], broadcasts: false })
+    const readable = async () => {
+      const found: Record<string, { count: number; last: number | undefined }> = {}
+      for (const name of Object.keys(cases)) {
+        const { numbers: all, gap } = await chat.read('a', `${name}/#`, 1_000)
+        t.is(gap, undefined, name)
+        t.true(
+          all.every((n, k) => n === all[0]! + k),
+          name,
+        )
+        found[name] = { count: all.length, last: all.at(-1) }
+      }
+      return found
+    }
+
+    await cluster.startClock()
+    await start(old)
+    await chat.operate('a', 'level', release === 'fde71e2d' ? '6' : '7')
+    for (const [name, { limit }] of Object.entries(cases))
+      await chat.operate('a', 'retention', 'set', `${name}/#`, ...limit)
+    const writer = await open()
+    await (await writer.consume('large-backlog/#', { group: 'idle' }, () => undefined)).stop()
+    for (const [name, { topics, count }] of Object.entries(cases))
+      await Promise.all(
+        numbers(0, count).map((n) => writer.send({ n, text }, { topic: `${name}/${n % topics}` })),
+      )
+    const last = (await cluster.status('a'))!.log.last
+    await Promise.all(
+      numbers(0, 400).map(() => writer.send({ text: 'x'.repeat(20_000) }, { topic: 'flood' })),
+    )
+    await writer.close()
+    await until('the log has rolled over', async () => (await cluster.status('a'))!.log.first > last)
+    await until('the old messages have expired', async () => (await readable())['age-above']!.count === 0)
+    // The older releases reuse a boundary for a while. After a restart, it is up to date.
+    await stop()
+    await start(old)
+    const before = await readable()
+    for (const [name, { count, loses }] of Object.entries(cases))
+      t.is(before[name]!.count < count, loses || (name === 'large-below' && release === '806bf182'), name)
+
+    const restart = async (program?: string) => {
+      await stop()
+      if (program !== undefined && release === 'fde71e2d')
+        t.is(await cluster.start('downgrade', 0, ['downgrade', '--data', folder]).ended, 0)
+      await start(program)
+      return readable()
+    }
+    for (const what of ['upgraded', 'restarted']) t.deepEqual(await restart(), before, what)
+    const rolledBack = await restart(old)
+    for (const [name, { count, last }] of Object.entries(rolledBack)) {
+      // Format 1 now has fewer chunks, so what is still stored beyond a large limit fits: the newest expired message,
+      // and a backlog.
+      const isRoomier = release === 'fde71e2d' && name.startsWith('large')
+      const most = !isRoomier ? 0 : name === 'large-backlog' ? Infinity : 1
+      const more = count - before[name]!.count
+      t.true(more >= 0 && more <= most && last === before[name]!.last, `${name}: ${more} more`)
+    }
+    t.deepEqual(await restart(), rolledBack, 'upgraded again')
+  })
