@@ -13,6 +13,7 @@ import {
 } from '@jwp/protocol'
 import { timestampAt, topicAt } from '@jwp/protocol/internal'
 import { earliest } from '../../../base/earliest.js'
+import type { Steps } from '../../../base/turn-budget.js'
 import type { LogProjection, Restart } from '../../../replication/services.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import { maxSizeOf } from '../segments/envelope.js'
@@ -250,7 +251,7 @@ export class PolicyEnds implements LogProjection {
   }
 
   /** The rest of the round in progress, and another one for the messages that have arrived since it began. */
-  *#stepsOf(limit: Limit, count: ByteCount): Generator<number, void> {
+  *#stepsOf(limit: Limit, count: ByteCount): Steps<void> {
     for (let rounds = 0; rounds < 2 && !(count.isStale && !count.isBeginning) && count.hasWork; rounds++)
       for (let round = count.round, step; !(step = round.next()).done; yield step.value)
         if (count.isBeginning) limit.beginningUs += step.value

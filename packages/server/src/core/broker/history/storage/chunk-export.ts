@@ -1,11 +1,11 @@
 /** Turns the store into chunks, the form in which backups, format 1 and other programs keep a history. */
-import type { LogIndex } from '@jwp/protocol'
+import { broadcastFilter, filterCovers, type LogIndex } from '@jwp/protocol'
 import type { Extent } from '../segments/extents.js'
 import { unbounded } from '../values/scan.js'
 import { scanPages } from '../segments/lookups.js'
 import type { Damaged } from '../segments/segment.js'
 import type { SegmentStore, Snapshot } from '../segments/segment-store.js'
-import { chunksOf, lastOf, type Slice } from '../values/chunks.js'
+import { chunksOf, lastOf, partsOf, type Slice } from '../values/chunks.js'
 import { withDamage, type HistoryState } from './state.js'
 import type { Batch, HistoryContents, TopicRecord } from '../values/chunk-store.js'
 import { withTotals } from './topic-rows.js'
@@ -57,7 +57,9 @@ export function exportChunks(
           firstTimestamp: oldest.run.firstTimestamp,
           lastTimestamp: newest.run.lastTimestamp,
         }
-        const add = chunksOf(slices).map(([chunk, content]) => [{ ...chunk, batch }, content] as const)
+        const add = splitAtEnds(slices, batch, state)
+          .flatMap(chunksOf)
+          .map(([chunk, content]) => [{ ...chunk, batch }, content] as const)
         for (const [{ topic, count, length }] of add) {
           const [messages = 0, bytes = 0] = totals.get(topic) ?? []
           totals.set(topic, [messages + count, bytes + length + rowBytes])
@@ -84,6 +86,23 @@ export function contentsOf(copy: HistoryCopy): HistoryContents {
   copy.close()
   const [add, topics] = [parts.flatMap((part) => part.add), parts.flatMap((part) => part.topics)]
   return { add, topics, state: parts.at(-1)!.state }
+}
+
+/**
+ * Separates the messages beyond a byte limit from the others. Format 1 counts whole chunks, so expired messages in a
+ * chunk would take the room of live ones.
+ */
+function splitAtEnds(slices: Slice[], batch: Batch, { ends }: HistoryState): Slice[][] {
+  const within =
+    ends?.upTo.filter(([, upTo]) => upTo >= batch.firstTimestamp && upTo < batch.lastTimestamp) ?? []
+  const isBeyond = ({ run }: Slice, k: number): boolean =>
+    within.some(
+      ([filter, upTo]) =>
+        run.firstTimestamp + k <= upTo && filterCovers(filter, run.topic ?? broadcastFilter),
+    )
+  return within.length === 0
+    ? [slices]
+    : [partsOf(slices, isBeyond), partsOf(slices, (slice, k) => !isBeyond(slice, k))]
 }
 
 function assertOpen({ isReleased }: Snapshot): void {
