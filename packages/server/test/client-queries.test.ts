@@ -81,7 +81,7 @@ for (let seed = 1; seed <= 12; seed++)
     pushOutOfLog()
     traffic(40, 2)
     const [{ lag, isLagUpperBound } = { lag: NaN }] = operatorOf(s).offline()
-    const second = connect(s)
+    const second = connect(s, { receiveMaximum: 1_024 })
     s.lone.pass(2_000)
     const received = second.send().filter((line) => line.includes('q1')).length
     t.true(received > 0)

@@ -6,6 +6,7 @@ import type { mqtt } from '@jwp/server/core'
 import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
 import type { ProgressRow } from '#dist/core/broker/mqtt-sessions/rows.js'
 import type { Stored } from '#dist/core/protocols/mqtt/messages.js'
+import { SendWindow } from '#dist/core/protocols/mqtt/send-window.js'
 import { Sending } from '#dist/core/protocols/mqtt/sending.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
@@ -138,7 +139,7 @@ function sender(
   const sent: (mqtt.ServerPacket & { id: number; waits: boolean })[] = []
   const sending = new Sending(
     {
-      receiveMaximum,
+      window: new SendWindow({ nowMs: 0 }, receiveMaximum, 1_024),
       maximumPacketSize: Infinity,
       isPersistent: true,
       mayOmitAcknowledged: () => false,

@@ -290,7 +290,8 @@ export class HistoryCore {
 
   #mqtt(clientId: string, cleanStart: boolean): (...packets: mqtt.ClientPacket[]) => mqtt.ServerPacket[] {
     const client = this.openMqtt()
-    client.send(connectPacket({ clientId, cleanStart, sessionExpirySeconds: cleanStart ? 0 : 3_600 }))
+    const sessionExpirySeconds = cleanStart ? 0 : 3_600
+    client.send(connectPacket({ clientId, cleanStart, sessionExpirySeconds, receiveMaximum: 1_024 }))
     return client.send
   }
 }

@@ -1,6 +1,6 @@
 /** The cluster-wide options for MQTT clients. */
 import { maxMqttPacketBytes } from '@jwp/protocol/internal'
-import { defineOptions, duration, size, toggle } from '@jwp/protocol/options'
+import { count, defineOptions, duration, size, toggle } from '@jwp/protocol/options'
 import { groups } from './groups.js'
 
 export const mqttOptions = defineOptions({
@@ -26,6 +26,19 @@ export const mqttOptions = defineOptions({
     help: 'Longest keep-alive interval of MQTT 5 clients, which are told to use it; 0: each client chooses',
     raise: 'dead clients are noticed later',
     lower: 'idle devices must wake more often',
+  },
+  mqttMaxInflight: {
+    flag: 'mqtt-max-inflight',
+    kind: count('messages'),
+    default: 1_024,
+    min: 1,
+    max: 1_024,
+    env: 'JWP_MQTT_MAX_INFLIGHT',
+    group: groups.clients,
+    core: 'limits.maxInFlight',
+    help: 'Most unacknowledged messages to one MQTT client; below it, the window follows the client',
+    raise: 'more throughput on links with a long delay',
+    lower: 'very slow clients get their PINGRESP sooner',
   },
   mqttQuietDenials: {
     flag: 'mqtt-quiet-denials',

@@ -48,6 +48,7 @@ import { MqttAcknowledgements } from './mqtt-acknowledgements.js'
 import { MqttDelivery } from './mqtt-delivery.js'
 import { MqttMerges } from './mqtt-merges.js'
 import { MqttNewestValue } from './mqtt-newest-value.js'
+import { MqttWindows } from './mqtt-windows.js'
 import { MqttWills } from './mqtt-wills.js'
 import { OperatorQueries } from './operator-queries.js'
 import type { OrderPromise } from './order-precondition.js'
@@ -320,6 +321,7 @@ export class Judge {
     this.#mqtt.judge()
     new MqttAcknowledgements(this.#run).judge()
     new MqttNewestValue(this.#run).judge()
+    new MqttWindows(this.#run).judge()
     this.#merges.judge(log)
     this.#wills.judge(log)
     this.#mergeResults.judge(log, skipped)

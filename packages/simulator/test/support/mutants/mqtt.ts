@@ -7,6 +7,21 @@ const sessions = 'server/dist/core/broker/mqtt-sessions/persistent-sessions.js'
 
 export const mqttMutants: readonly Mutant[] = [
   {
+    title: 'MQTT: a client without a Receive Maximum gets the full window at once',
+    file: 'server/dist/core/protocols/mqtt/send-window.js',
+    from: 'const initial = 20',
+    to: 'const initial = 1024',
+    breaks: "an MQTT client's window follows its acknowledgements",
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: the window of a client that acknowledges nothing never grows',
+    file: 'server/dist/core/protocols/mqtt/send-window.js',
+    from: 'size * 2 ** this.#doublings',
+    to: 'size',
+    in: 'mqtt',
+  },
+  {
     title: 'MQTT: a merge counts the unsent messages of an offline session as acknowledged',
     file: 'server/dist/core/broker/mqtt-sessions/branch-progress.js',
     from: 'this.#upTo = upTo',

@@ -323,7 +323,8 @@ export class Mqtt implements Adapter {
     const awaited = connection.advance(this.#isIsolated)
     const session = connection.isOver ? undefined : connection.session
     const canContinue = wasDue && session !== undefined && (session.queueing.regulate() || wasConnecting)
-    if (session !== undefined) this.#timeouts.lower(connection, connection.keepAliveIfPaused())
+    if (session !== undefined)
+      this.#timeouts.lower(connection, Math.min(connection.keepAliveIfPaused(), session.sending.deadlineMs))
     if (wasDue) this.#progress.note(connection)
     if (connection.isPostponed) {
       this.#active.delete(connection)
@@ -351,6 +352,8 @@ export class Mqtt implements Adapter {
     this.#sweptMs = nowMs
     for (const connection of this.#timeouts.takeDue(nowMs)) {
       if (connection.isOver) continue
+      // Its window may have widened.
+      if ((connection.session?.sending.queued ?? 0) > 0) this.#wake(connection)
       this.#timeouts.lower(connection, connection.keepAliveIfPaused())
       if (!wasLate && nowMs >= connection.timeoutMs) connection.timeOut()
       else this.#schedule(connection)

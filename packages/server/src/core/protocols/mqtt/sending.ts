@@ -26,11 +26,12 @@ import {
   type ServerPacket,
 } from './packets.js'
 import { Resumed } from './resumed.js'
+import type { SendWindow } from './send-window.js'
 import type { Match } from './subscriptions.js'
 import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 
 export interface SendingNeeds {
-  readonly receiveMaximum: number
+  readonly window: SendWindow
   readonly maximumPacketSize: number
   readonly isPersistent: boolean
   /** Whether every server skips the messages up to `sentUpTo` without a list of the acknowledged ones. */
@@ -69,14 +70,12 @@ export interface Delivery extends Omit<Match, 'copies'> {
   request: RetainedRequest | undefined
   job: Job | undefined
   id: number
+  /** Its number in the window; 0 if it was not sent on this connection. */
+  number: number
   state: 'queued' | Assignment['state'] | 'done'
 }
 
-/**
- * The most messages in flight, for clients that set no lower limit. QoS 2 has a lower limit, since every progress entry
- * lists all QoS 2 messages in flight.
- */
-const maxInFlight = 1_024
+/** QoS 2 has a lower limit than the window, since every progress entry lists all QoS 2 messages in flight. */
 const maxExactlyOnce = 128
 /**
  * The most sent messages to track, counting from the oldest unacknowledged one. At the limit, the records of those
@@ -154,7 +153,13 @@ export class Sending {
 
   /** How many messages may be in flight. */
   get window(): number {
-    return Math.min(this.needs.receiveMaximum, maxInFlight)
+    const { window } = this.needs
+    return Math.min(window.most, this.inFlight + Math.max(0, window.room(this.inFlight)))
+  }
+
+  /** When to call `pump` again although nothing has happened. */
+  get deadlineMs(): number {
+    return this.#queue.length === 0 ? Infinity : this.needs.window.widensAtMs(this.inFlight)
   }
 
   get isWindowFull(): boolean {
@@ -251,14 +256,13 @@ export class Sending {
    * @param span the maximum for `tracked`, if lower than the default
    */
   pump(unixMs: number, span = maxSpan): void {
-    const { receiveMaximum, maximumPacketSize } = this.needs
+    const { window, maximumPacketSize } = this.needs
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
       const { qos, retain, subscriptionIds } = next
       const message = next.message!
       const dup = next.id !== 0
       const isFull =
-        this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) ||
-        (qos === 2 && this.#exactlyOnce >= maxExactlyOnce)
+        window.room(this.#inFlight.size) <= 0 || (qos === 2 && this.#exactlyOnce >= maxExactlyOnce)
       if (qos > 0 && (isFull || (!dup && !this.#ensureCapacity(span)))) return
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return
@@ -293,6 +297,7 @@ export class Sending {
         next.job?.settle(isWithdrawn ? 'done' : (obstacle ?? 'done'))
         continue
       }
+      if (qos > 0) next.number = window.sent()
       if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')
       else next.job?.settle('done')
       // Log a QoS 2 packet id before sending, or the next server would send the message again under another id.
@@ -324,6 +329,7 @@ export class Sending {
     const expected = type === 'puback' ? 'qos-1' : type === 'pubrec' ? 'qos-2' : 'received'
     if (state !== expected) return
     delivery!.state = 'done'
+    this.needs.window.acknowledged(delivery!.number)
     delivery!.job?.settle('done')
     this.moves++
     this.newestAcknowledged = Math.max(this.newestAcknowledged, delivery!.index || Infinity)
@@ -464,6 +470,7 @@ export class Sending {
       request: undefined,
       job: undefined,
       id: 0,
+      number: 0,
       state: 'queued',
     }
     this.queuedBytes += message.payload.length
@@ -531,7 +538,7 @@ export class Sending {
 
   #release({ id, index, retained, identifier }: Assignment, after: PendingEntry): void {
     const delivery = retained === undefined ? { index, copy: identifier } : { index: 0 }
-    this.#track(delivery as Delivery, id, 'received')
+    this.#track({ ...delivery, number: 0 } as Delivery, id, 'received')
     this.needs.send({ type: 'pubrel', id }, after)
   }
 

@@ -30,6 +30,7 @@ import type { MqttNeeds } from './needs.js'
 import { costsUs } from './pace.js'
 import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
+import { SendWindow } from './send-window.js'
 import { minWindow, Sending, type SendingNeeds } from './sending.js'
 import { Shares } from './shares.js'
 import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
@@ -62,7 +63,7 @@ export class Session implements SendingNeeds {
   /** Packets to send in order, each once its log entry is committed. */
   readonly outgoing = new Fifo<readonly [ServerPacket, PendingEntry]>()
   readonly queueing: Queueing
-  readonly receiveMaximum: number
+  readonly window: SendWindow
   readonly maximumPacketSize: number
   readonly isPersistent: boolean
   /** QoS 0 messages up to here were published while the client was offline. */
@@ -92,7 +93,7 @@ export class Session implements SendingNeeds {
     private readonly needs: MqttNeeds,
     private readonly client: ClientState,
     private readonly holder: Holder,
-    { receiveMaximum = Infinity, maximumPacketSize = Infinity, isBridge = false }: Connect,
+    { receiveMaximum, maximumPacketSize = Infinity, isBridge = false }: Connect,
   ) {
     const { persistent, commit, streams, topicReaders } = needs
     const { key, stamp } = holder
@@ -105,12 +106,12 @@ export class Session implements SendingNeeds {
     this.#isBridge = isBridge
     this.#logged = progress.mark
     this.#moved = persistent.get(key, 'a')
-    this.receiveMaximum = receiveMaximum
+    this.window = new SendWindow(needs.time, receiveMaximum, needs.options.limits.maxInFlight)
     this.maximumPacketSize = maximumPacketSize
     this.isPersistent = holder.isPersistent
     this.sending = new Sending(this, progress, stamp)
     this.queueing = new Queueing(needs, client, this.sending, this.outgoing)
-    this.shares = new Shares(needs, client, this.sending, receiveMaximum)
+    this.shares = new Shares(needs, client, this.sending, this.window.most)
     for (const [filter, row] of persistent.all(key, 's'))
       if (isShared(filter)) this.shares.resume(filter, row)
       else this.subscriptions.set(filter, row)

@@ -37,7 +37,7 @@ export class Shares {
     private readonly needs: MqttNeeds,
     private readonly client: ClientState,
     private readonly sending: Sending,
-    private readonly receiveMaximum: number,
+    private readonly maxInFlight: number,
   ) {}
 
   get isEmpty(): boolean {
@@ -90,7 +90,7 @@ export class Shares {
     // The session stores the whole `$share/NAME/FILTER` string as a filter, so it must also fit the limits for filters.
     if ((whyNoGroupName(name) ?? whyNoFilter(filter) ?? whyNoFilter(`_${shared.slice(1)}`)) !== undefined)
       return [reasons.badFilter, noWait]
-    const capacity = Math.min(this.receiveMaximum, maxCapacity)
+    const capacity = Math.min(this.maxInFlight, maxCapacity)
     const { after = this.needs.commit.applied } = asked
     const { groups, commit } = this.needs
     const hadNoMembers = groups.all.get(groups.idOf({ name, filter }))?.members.size === 0

@@ -9,6 +9,7 @@ import { Dialler } from '../dialler.js'
 import type { Directory } from '../directory.js'
 import type { ServerProcess } from '../server-process.js'
 import { Inbound, type Received } from './inbound.js'
+import { initialWindow, Lead, windowDoublesEveryMs } from './lead.js'
 import { Outbound } from './outbound.js'
 import { lineOf, packetsOf } from './wire.js'
 
@@ -28,6 +29,7 @@ export interface MqttConnection {
   readonly atMs: number
   /** The payload of the connection's will. */
   readonly will: string
+  readonly lead: Lead
   isAccepted: boolean
   /** PINGREQs that await their PINGRESP. */
   openPings: number
@@ -146,6 +148,10 @@ export class MqttClient {
   whyWaiting(): string | undefined {
     if (!this.isAlive || this.#isOverQuota) return undefined
     if (this.server?.isAlive !== true || !this.#isSubscribed) return 'has no session'
+    const { lead } = this.#connection!
+    const silentMs = this.parts.queue.nowMs - (lead.samples.at(-1)?.atMs ?? 0)
+    if (this.plan.withholds === true && lead.now >= initialWindow && silentMs <= windowDoublesEveryMs)
+      return 'waits for its window to grow'
     const [id] = this.outbound.inFlight.keys()
     return id === undefined ? undefined : `waits for an answer to its packet ${id}`
   }
@@ -185,7 +191,14 @@ export class MqttClient {
     const { name, version, receiveMaximum, willDelaySeconds: delaySeconds } = this.plan
     const { isClean = false, willTopic = `wills/${name}`, willText } = this.plan
     const will = willText ?? `will of ${name}#${this.connections.length + 1}`
-    this.#connection = { server, will, atMs: this.parts.queue.nowMs, isAccepted: false, openPings: 0 }
+    this.#connection = {
+      server,
+      will,
+      lead: new Lead(),
+      atMs: this.parts.queue.nowMs,
+      isAccepted: false,
+      openPings: 0,
+    }
     this.connections.push(this.#connection)
     const payload = this.parts.platform.encodeUtf8(will)
     this.#send({
@@ -206,6 +219,7 @@ export class MqttClient {
   #receive(packet: mqtt.ServerPacket): void {
     const { observers, platform, queue } = this.parts
     observers.mqttReceives(this, packet)
+    this.#connection?.lead.received(packet, queue.nowMs)
     switch (packet.type) {
       case 'connack':
         this.#isOverQuota = false
@@ -346,6 +360,7 @@ export class MqttClient {
     const socket = this.#dialler?.socket
     if (socket === undefined || this.#connection === undefined) return
     if (packet.type === 'pingreq') this.#connection.openPings++
+    this.#connection.lead.sent(packet)
     this.parts.observers.mqttSends(this, packet)
     socket.writeLine(lineOf([packet], this.parts.platform))
     socket.flush()
