@@ -58,6 +58,32 @@ test("the topic index finds a subscriber's next matching message or the next ACL
   )
 })
 
+test("the topic index counts back over a topic's messages, also after compactions and truncations", (t) => {
+  const share = fc.double({ min: 0, max: 1, noNaN: true })
+  fc.assert(
+    fc.property(share, share, share, (cut, drop, stored) => {
+      const [logTopics, entries] = [new LogTopics(partial({})), ['']]
+      fill(logTopics, entries, 9_000, 1)
+      const upTo = Math.floor(stored * 30_000)
+      logTopics.totalsAfter('dev/0/up', upTo)
+      entries.length = 1 + Math.floor(cut * (entries.length - 1))
+      logTopics.truncateTo(entries.length - 1)
+      const base = Math.floor(drop * (entries.length - 1))
+      logTopics.settle(base)
+      logTopics.totalsAfter('dev/0/up', upTo)
+      fill(logTopics, entries, 7_000, 5_000)
+      for (let device = 0; device < 3_000; device += 300) {
+        const topic = `dev/${device}/up`
+        const indexes = [...entries.keys()].filter((k) => k > base && entries[k] === topic).reverse()
+        const found = [...indexes, 0].map((_, newer) => logTopics.timestampBehind(topic, newer))
+        t.deepEqual(found, [...indexes, 0])
+        t.is(logTopics.totalsAfter(topic, upTo).count, indexes.filter((k) => k > upTo).length)
+      }
+    }),
+    { numRuns: 20 },
+  )
+})
+
 test('skipping unmatched messages inspects only a few pages of the topic index', (t) => {
   const logTopics = new LogTopics(partial({}))
   for (let index = 1; index <= 102_400; index++)

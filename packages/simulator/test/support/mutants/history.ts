@@ -5,7 +5,7 @@ export const historyMutants: readonly Mutant[] = [
   {
     title: 'history returns purged messages',
     file: 'server/dist/core/broker/history/scanning/history.js',
-    from: 'Math.max(purged, floors?.(topic) ?? 0)',
+    from: 'purged >= (enough ?? Infinity) ? purged : Math.max(purged, floors?.(topic, enough) ?? 0)',
     to: 'floors === undefined ? purged : floors(topic)',
     in: 'history',
   },

@@ -9,6 +9,9 @@ import type { Kept, Rules, Span } from './rules.js'
 
 /** The most topics to visit per step, to keep turns short. */
 const maxRows = 2_000
+/** A step visits this many even if the turn's budget is spent. */
+const minRows = 32
+const rowUs = 3
 /**
  * The most topics per step that lose only some of their messages. With more topics a round takes longer, so that each
  * visit removes more messages, and the cost per message does not grow.
@@ -39,7 +42,7 @@ export class Expiry {
 
   /** Continues the pass over all topics. @returns `behind` if the step was too short for the work that is due */
   advance(rules: Rules): 'behind' | 'ended' | 'paused' {
-    const { storedHistory, log } = this.needs
+    const { storedHistory, log, turnBudget } = this.needs
     const storedUpTo = storedHistory.endIn(log)
     this.removals.beginStep()
     this.#round ??= storedHistory.topics.all.values()
@@ -52,9 +55,11 @@ export class Expiry {
       }
       if (storedHistory.topics.all.get(row.topic) !== row) continue
       const [count, thinnedUpTo] = [row.count, row.thinned.upTo]
+      turnBudget.spend(rowUs)
       if (count > 0) this.#expire(row, rules, storedUpTo)
       this.removals.review(row, rules)
       if (row.count > 0 && row.count < count) shortened++
+      if (!this.removals.isSpent && turnBudget.isSpent && k >= minRows) return 'behind'
       if (!this.removals.isSpent) continue
       // A topic that takes a whole step without any progress must not hold up the others.
       if (k > 0 || row.count < count || row.thinned.upTo > thinnedUpTo) this.#unfinished = row

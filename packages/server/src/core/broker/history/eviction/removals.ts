@@ -15,6 +15,9 @@ import type { TopicRow } from '../storage/topic-rows.js'
 /** The most series to process per step, to keep turns short. Reading one counts as `readCost`. */
 const maxSeries = 2_048
 const readCost = 8
+const seriesUs = 5
+/** A step may process this many even if the turn's budget is spent. */
+const minSeries = 256
 /** This many stretches of a series cost about as much as the series itself. */
 const stretchesPerSeries = 32
 /**
@@ -60,16 +63,17 @@ export class Removals {
   ) {}
 
   get isSpent(): boolean {
-    return this.#budget <= 0
+    return this.#budget <= (this.needs.turnBudget.isSpent ? maxSeries - minSeries : 0)
   }
 
   beginStep(): void {
     this.#budget = maxSeries
   }
 
-  /** Counts a series against the step's budget. */
-  spend(): void {
-    this.#budget--
+  /** Counts series against the step's budget. */
+  spend(count = 1): void {
+    this.#budget -= count
+    this.needs.turnBudget.spend(count * seriesUs)
   }
 
   /** The messages' position in this log. The indexes are 0 if they are from the other side of a partition. */
@@ -80,7 +84,7 @@ export class Removals {
 
   /** Reads a series, or returns undefined if any of it is damaged. */
   read(series: Series): readonly Slice[] | undefined {
-    this.#budget -= readCost
+    this.spend(readCost)
     const slices = this.needs.storedHistory.read(series)
     return countIn(slices) === series.count ? slices : undefined
   }
@@ -89,7 +93,7 @@ export class Removals {
   *oldestFirst(topic: string, rules: Rules, after: Timestamp = 0): Generator<Series> {
     const { storedHistory, log } = this.needs
     for (const series of storedHistory.seriesOf(topic, after)) {
-      this.#budget -= 1 + series.stretches.length / stretchesPerSeries
+      this.spend(1 + series.stretches.length / stretchesPerSeries)
       const { epoch } = series.extent
       const span = this.spanOf(series)
       const boundaries = span.index > span.first ? rules.boundariesIn(topic, span) : []

@@ -109,7 +109,7 @@ export class Losses {
     )
     for (const row of storedHistory.topics.withRemovals) {
       const removed = reliableOnly ? row.removedReliableIndex : row.removedIndex
-      if (removed > index && row.removedTimestamp > selection.floorOf(row.topic))
+      if (removed > index && !selection.hides(row.topic, row.removedTimestamp))
         lost.push(...between(row.removedIn, index, removed))
     }
     const { holes } = this
@@ -169,7 +169,7 @@ export class Losses {
   isIncomplete(selection: Selection, after: Timestamp, before: Timestamp): boolean {
     const { storedHistory, policies, expected } = this.needs
     for (const { topic, removedTimestamp } of storedHistory.topics.withRemovals) {
-      if (removedTimestamp <= after || removedTimestamp <= selection.floorOf(topic)) continue
+      if (removedTimestamp <= after || selection.hides(topic, removedTimestamp)) continue
       if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs, topic)) return true
     }
     const { holes } = this
@@ -202,7 +202,7 @@ export class Losses {
     for (const filter of filtersOf(selection))
       gone = Math.max(gone, storedHistory.forgotten.of(filter, false, selection).timestamp)
     for (const { topic, removedTimestamp } of storedHistory.topics.withRemovals)
-      if (removedTimestamp > gone && selection.floorOf(topic) < Infinity) gone = removedTimestamp
+      if (removedTimestamp > gone && !selection.hides(topic, Infinity)) gone = removedTimestamp
     return gone
   }
 

@@ -17,7 +17,8 @@ import type { StorageParts } from '../storage/parts.js'
 import type { Duplicates } from './duplicates.js'
 import type { PolicyEnds } from './policy-ends.js'
 
-const maxCached = 16_384
+const maxCached = 65_536
+const seriesUs = 20
 
 export class CutoffFloors {
   /**
@@ -131,10 +132,11 @@ export class CutoffFloors {
   }
 
   #countBack(topic: string, kept: number, upTo: Timestamp): Timestamp {
-    const { logTopics } = this.needs
+    const { logTopics, turnBudget } = this.needs
     let [left, end] = [kept, upTo]
     // `end` moves back past each batch of messages, so those that are both in the log and in the history count once.
     const isAmong = (runs: Iterable<readonly [first: Timestamp, count: number]>): boolean => {
+      turnBudget.spend(seriesUs)
       for (const [first, count] of runs) {
         if (first > end) continue
         end = Math.min(end, first + count - 1)

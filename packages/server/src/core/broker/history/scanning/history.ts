@@ -1,6 +1,7 @@
 /** Scans the history and the log as one sequence, for `Reader`. */
 import { isDeadLetterTopic, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../../acl/access-rules.js'
+import type { RetentionPolicy } from '../../retention/policies.js'
 import { areMostOf, fewTopicsOf, indexFrom, scanEpoch, seriesOfEpoch } from './epoch-scan.js'
 import { ScanInterrupted, type StoredHistory } from '../storage/stored-history.js'
 import { partOf, totalsOf } from '../segments/series.js'
@@ -16,9 +17,9 @@ import type { AgeMark } from '../values/message-ages.js'
 
 /**
  * Returns the timestamp up to which a topic's retention policy hides its messages. They may still be stored, in the log
- * or for a backlog.
+ * or for a backlog. `enough` is as for `Selection`.
  */
-export type PolicyFloors = (topic: string) => Timestamp
+export type PolicyFloors = (topic: string, enough?: Timestamp) => Timestamp
 
 export interface Wanted {
   readonly filters: readonly string[]
@@ -37,6 +38,8 @@ const maxVisited = 10_000
 const maxSelected = 1_024
 /** Bounds the cost of `newestExpired`. */
 const maxSearchSteps = 512
+
+const [topicUs, runUs, seriesUs] = [2, 0.05, 20]
 
 type MayRead = (topic: string | undefined) => boolean
 
@@ -88,9 +91,12 @@ export class History {
     const { storedHistory, options, policies } = this.needs
     const expired = storedHistory.ages.olderThan(options.limits.retentionMs)
     const known = new Map<string, Timestamp>()
-    return (topic) => {
+    return (topic, enough) => {
       if (known.has(topic)) return known.get(topic)!
+      if (enough === Infinity) return 0
       const policy = policies.of(topic || undefined)
+      if (enough !== undefined && policy !== undefined && this.#surelyHides(policy, topic, enough))
+        return enough
       const cutoff = this.cutoffFloors.of(topic)
       if (policy === undefined && !isDeadLetterTopic(topic) && cutoff === 0) return expired
       const floor = Math.max(
@@ -108,10 +114,10 @@ export class History {
     mayRead?: MayRead,
     bounds?: () => ReadBounds,
   ): Selection {
-    const hiddenUpTo = (topic: string): Timestamp => {
+    const hiddenUpTo = (topic: string, enough?: Timestamp): Timestamp => {
       if (mayRead?.(topic || undefined) === false) return Infinity
       const purged = this.needs.policies.purgedUpTo(topic || undefined)
-      return Math.max(purged, floors?.(topic) ?? 0)
+      return purged >= (enough ?? Infinity) ? purged : Math.max(purged, floors?.(topic, enough) ?? 0)
     }
     return new Selection(filters, broadcasts, hiddenUpTo, reliableOnly, bounds)
   }
@@ -289,9 +295,28 @@ export class History {
     return hole
   }
 
+  /** Whether the policy hides the topic's messages up to this timestamp, as far as the totals alone show that. */
+  #surelyHides(policy: RetentionPolicy, topic: string, timestamp: Timestamp): boolean {
+    const { storedHistory } = this.needs
+    if (timestamp <= Math.max(storedHistory.ages.olderThan(policy.ageMs), this.policyEnds.known(policy)))
+      return true
+    const row = storedHistory.topics.all.get(topic)
+    const isBeforeStored = row !== undefined && row.count > 0 && timestamp < row.oldestTimestamp
+    return isBeforeStored && timestamp <= row.removedTimestamp && this.#excessOf(topic, policy) >= 0
+  }
+
+  /** How many more messages the topic has than the policy's count limit allows; negative if it has fewer. */
+  #excessOf(topic: string, { messages }: RetentionPolicy): number {
+    const { storedHistory, log, logTopics } = this.needs
+    if (messages === Infinity) return -Infinity
+    const stored = storedHistory.topics.all.get(topic)?.count ?? 0
+    const excess = logTopics.totalsAfter(topic, storedHistory.endIn(log)).count + stored - messages
+    return excess < 0 ? excess : excess - totalsOf(this.duplicates.of(topic)).count
+  }
+
   /** The newest timestamp that the topic's age limit or message count limit excludes. */
   beyondAgeOrCount(topic: string): Timestamp {
-    const { storedHistory, log, logTopics, options, policies } = this.needs
+    const { storedHistory, logTopics, options, policies, turnBudget } = this.needs
     const policy = policies.of(topic || undefined)
     const { retentionMs, backlogMs } = options.limits
     // Without a policy, the default age limit applies. Dead letters are kept at least as long as a backlog, since the
@@ -302,11 +327,10 @@ export class History {
       )
     const expired = storedHistory.ages.olderThan(policy.ageMs)
     const inLog = logTopics.totalsOf(topic).count
+    turnBudget.spend(topicUs + (inLog > policy.messages ? policy.messages * runUs : 0))
     if (inLog > policy.messages) return Math.max(expired, logTopics.timestampBehind(topic, policy.messages))
     const row = storedHistory.topics.all.get(topic)
-    let excess =
-      logTopics.totalsAfter(topic, storedHistory.endIn(log)).count + (row?.count ?? 0) - policy.messages
-    if (excess >= 0) excess -= totalsOf(this.duplicates.of(topic)).count
+    let excess = this.#excessOf(topic, policy)
     if (excess < 0) return expired
     // The topic has as many messages as its policy allows, so older, removed messages count as expired rather than
     // lost. `removedTimestamp` may be too high if it was copied from another server, so keep it below the first stored
@@ -314,6 +338,7 @@ export class History {
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
     for (const series of this.duplicates.uniqueSeriesOf(topic)) {
+      turnBudget.spend(seriesUs)
       if (excess === 0) return removedBefore(series.firstTimestamp)
       if (excess <= series.count) return Math.max(expired, partOf(series, 0, excess).lastTimestamp)
       excess -= series.count

@@ -22,6 +22,8 @@ export type LoggedTopic = TopicTotals &
   TopicMatch & {
     /** The index of the topic's newest message. After a truncation, this is an upper bound. */
     last: LogIndex
+    /** The number of the topic's newest slot in the index. */
+    slot: number
   }
 
 /** Consecutive messages of one topic. */
@@ -45,9 +47,14 @@ class Page {
   readonly timestamps = new Float64Array(pageRuns)
   readonly counts = new Uint32Array(pageRuns)
   readonly sizes = new Uint32Array(pageRuns)
+  /** The distance to the previous slot of the same topic, or 0 if it had none. */
+  readonly links = new Uint32Array(pageRuns)
   /** The page's distinct topics and their Bloom filter, both built on demand. */
   distinct: readonly TopicTotals[] | undefined
   sketch: TopicBloomFilter | undefined
+
+  /** @param number that of the page's first slot. Slots are numbered consecutively across pages. */
+  constructor(readonly number: number) {}
 
   /** The index of the page's last message. */
   get last(): LogIndex {
@@ -97,6 +104,8 @@ export class LogTopics implements LogProjection {
   /** The page and slot of the last lookup by `at`, which speed up sequential access. */
   #nearPage = 0
   #near = 0
+  /** Each topic's totals up to an index, for `totalsAfter`. */
+  #leading: { index: LogIndex; revision: number; totals: Map<TopicTotals, TopicTotals> } | undefined
 
   constructor(
     private readonly log: Pick<LogView, 'runFrom' | 'runUpTo'>,
@@ -189,22 +198,28 @@ export class LogTopics implements LogProjection {
     return this.named(topic) ?? { topic, count: 0, bytes: 0 }
   }
 
-  /**
-   * A topic's totals after `index`. This visits all runs up to that index, which should therefore be near the log's
-   * base.
-   */
+  /** A topic's totals after `index`. That should be near the log's base, since the runs up to it are visited once. */
   totalsAfter(topic: string, index: LogIndex): TopicTotals {
     const all = this.totalsOf(topic)
-    const totals = { topic, count: all.count, bytes: all.bytes }
+    if (this.#leading?.index !== index || this.#leading.revision !== this.revision)
+      this.#leading = { index, revision: this.revision, totals: this.#totalsUpTo(index) }
+    const { count = 0, bytes = 0 } = this.#leading.totals.get(all) ?? {}
+    return { topic, count: all.count - count, bytes: all.bytes - bytes }
+  }
+
+  #totalsUpTo(index: LogIndex): Map<TopicTotals, TopicTotals> {
+    const all = new Map<TopicTotals, TopicTotals>()
     for (const { topics, start, indexes, counts, sizes } of this.#pages)
       for (let k = start; k < topics.length; k++) {
-        if (indexes[k]! > index) return totals
-        if (topics[k] !== all) continue
+        if (indexes[k]! > index) return all
+        const logged = topics[k]!
+        const totals = all.get(logged) ?? { topic: logged.topic, count: 0, bytes: 0 }
         const count = Math.min(counts[k]!, index + 1 - indexes[k]!)
-        totals.count -= count
-        totals.bytes -= Math.round((sizes[k]! * count) / counts[k]!)
+        totals.count += count
+        totals.bytes += Math.round((sizes[k]! * count) / counts[k]!)
+        all.set(logged, totals)
       }
-    return totals
+    return all
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
@@ -232,7 +247,7 @@ export class LogTopics implements LogProjection {
     if (totals === undefined) {
       this.#totals.set(
         topic,
-        (totals = { topic, count: 0, bytes: 0, last: 0, readers: undefined, revision: 0 }),
+        (totals = { topic, count: 0, bytes: 0, last: 0, slot: -1, readers: undefined, revision: 0 }),
       )
       this.heapBytes += heapCosts.loggedTopic(topic)
     }
@@ -240,7 +255,8 @@ export class LogTopics implements LogProjection {
     else if (topic !== '' && columns === undefined) (run as { topic: string }).topic = totals.topic
     else if (topic !== '') for (let k = from; k < to; k++) columns!.topics[columns!.from + k] = totals.topic
     let page = this.#pages[this.#pages.length - 1]
-    if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
+    if (page === undefined || page.topics.length === pageRuns)
+      this.#pages.push((page = new Page((page?.number ?? 0) + pageRuns)))
     const size = run.ends[to - 1]! - run.bodyStart(from) + count * entryOverheadBytes
     totals.count += count
     totals.last = first + count - 1
@@ -251,6 +267,9 @@ export class LogTopics implements LogProjection {
     page.timestamps[k] = timestampAt(run, from)
     page.counts[k] = count
     page.sizes[k] = size
+    page.links[k] = totals.slot < 0 ? 0 : page.number + k - totals.slot
+    totals.slot = page.number + k
+    if (first <= (this.#leading?.index ?? 0)) this.#leading = undefined
   }
 
   truncateTo(end: LogIndex): void {
@@ -258,7 +277,7 @@ export class LogTopics implements LogProjection {
     for (let page = this.#pages.at(-1); page !== undefined; page = this.#pages.at(-1)) {
       const k = page.topics.length - 1
       if (!this.#shorten(page, k, page.indexes[k]! + page.counts[k]! - 1 - end)) return
-      page.topics.pop()
+      page.topics.pop()!.slot -= page.links[k]!
       if (k === page.start) this.#pages.pop()
     }
   }
@@ -301,16 +320,14 @@ export class LogTopics implements LogProjection {
 
   /** Yields the first timestamp and the length of each sequence of consecutive messages of this topic, newest first. */
   *runsOf(topic: string): Generator<readonly [first: Timestamp, count: number]> {
-    const totals = this.named(topic)
-    if (totals === undefined) return
-    for (let p = this.#pages.length - 1; p >= 0; p--) {
-      const { topics, start, counts, timestamps } = this.#pages[p]!
-      for (
-        let k = topics.lastIndexOf(totals);
-        k >= start;
-        k = k === 0 ? -1 : topics.lastIndexOf(totals, k - 1)
-      )
-        yield [timestamps[k]!, counts[k]!]
+    const first = this.#pages[0]?.number ?? 0
+    for (let slot = this.named(topic)?.slot ?? -1; slot >= first;) {
+      const { number, start, counts, timestamps, links } = this.#pages[Math.floor((slot - first) / pageRuns)]!
+      const k = slot - number
+      if (k < start) return
+      yield [timestamps[k]!, counts[k]!]
+      if (links[k] === 0) return
+      slot -= links[k]!
     }
   }
 

@@ -18,14 +18,14 @@ export class Selection {
 
   /**
    * @param hiddenUpTo the newest hidden timestamp of a matching topic (empty: broadcasts); Infinity hides the whole
-   * topic
+   * topic. Given `enough`, it need only tell whether the answer is at least that.
    * @param reliableOnly only the losses of messages that an MQTT session would get count
    * @param bounds gives the reader's ACLs; default: none
    */
   constructor(
     readonly filters: readonly string[],
     readonly broadcasts: boolean,
-    private readonly hiddenUpTo: (topic: string) => Timestamp,
+    private readonly hiddenUpTo: (topic: string, enough?: Timestamp) => Timestamp,
     readonly reliableOnly = false,
     private readonly bounds?: () => ReadBounds,
   ) {
@@ -42,6 +42,17 @@ export class Selection {
       this.#floors.set(topic, (floor = matches ? this.hiddenUpTo(topic) : Infinity))
     }
     return floor
+  }
+
+  /** Whether `floorOf` is at least this timestamp. That is much cheaper to find out, and so is not cached. */
+  hides(topic: string, timestamp: Timestamp): boolean {
+    if (topic === '' ? !this.broadcasts : !topic.startsWith(this.#prefix)) return true
+    const known = this.#floors.get(topic)
+    if (known !== undefined) return known >= timestamp
+    return (
+      (topic !== '' && this.#tree.matchedBy(topic).length === 0) ||
+      this.hiddenUpTo(topic, timestamp) >= timestamp
+    )
   }
 
   /** False if the selection certainly matches none of these topics. */
