@@ -1,11 +1,12 @@
 /** The reader's gaps and its view of a log that changes under it. */
 import test from 'ava'
 import { asClientId, asPublisherId, LogRun } from '@jwp/protocol'
+import { TurnBudget } from '#dist/core/base/turn-budget.js'
 import type { Wanted } from '#dist/core/broker/history/scanning/history.js'
 import { Losses } from '#dist/core/broker/history/gaps/losses.js'
 import { Skips } from '#dist/core/broker/history/loss/skips.js'
 import { Reader, type ReadRequest } from '#dist/core/broker/history/reading/reader.js'
-import { clip, Selection, type Query } from '#dist/core/broker/history/values/scan.js'
+import { clip, Selection, type Found, type Query } from '#dist/core/broker/history/values/scan.js'
 import { emptyHistory } from './support/empty-history.js'
 import { partial } from './support/partial.js'
 import { bytes, term } from './support/component-fixture.js'
@@ -132,4 +133,51 @@ test('Reader.pick returns only the messages at the requested indexes, even if re
     picked?.slices.map(({ index }) => index),
     [1, 4],
   )
+})
+
+/** A reader of a history in which every index has a message. */
+function readerOfMany(before: Found[] = []) {
+  const log = { base: 100_000, activitiesBetween: () => 0 }
+  const turnBudget = new TurnBudget()
+  const scanned = { count: 0 }
+  const history = {
+    revisionUpTo: () => '',
+    select: ({ filters }: Wanted) => new Selection(filters, false, () => 0),
+    *inLogOrder({ afterIndex, beforeIndex }: Query) {
+      yield* before
+      for (
+        let index = (before.at(-1)?.index ?? afterIndex) + 1;
+        index < beforeIndex;
+        index++, scanned.count++
+      )
+        yield { run: message(index), index }
+      yield { index: beforeIndex, timestamp: Infinity }
+    },
+  }
+  const request = { filters: ['a'], broadcasts: false, start: 0, end: log.base, asks: 'none' } as const
+  const reader = new Reader(partial({ ...emptyHistory(log), log, history, turnBudget }), request)
+  return { reader, turnBudget, scanned }
+}
+
+test('Reader.pick does not read the messages between distant indexes', (t) => {
+  const { reader, scanned } = readerOfMany()
+  const indexes = [1, 3, 50_000, 99_999]
+  t.deepEqual(
+    reader.pick(indexes)?.slices.map(({ index }) => index),
+    indexes,
+  )
+  t.true(scanned.count < 10, String(scanned.count))
+})
+
+test("a costly search ends a reader's step once the turn's budget is spent, unless the caller cannot wait", (t) => {
+  const search = { index: 10, timestamp: 10, costUs: 1_000 }
+  for (const [bytes, isSpent, index] of [
+    [1e9, false, 11],
+    [1e9, true, undefined],
+    [Infinity, true, 11],
+  ] as const) {
+    const { reader, turnBudget } = readerOfMany([search])
+    if (isSpent) turnBudget.spend(Infinity)
+    t.is(reader.peek({ bytes })?.index, index)
+  }
 })

@@ -7,7 +7,7 @@ import type { StorageParts } from '../storage/parts.js'
 import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../values/chunks.js'
 import type { History } from '../scanning/history.js'
 import type { Losses, Lost } from '../gaps/losses.js'
-import { unbounded } from '../values/scan.js'
+import { stepsOf, unbounded } from '../values/scan.js'
 import type { Interval } from '../values/intervals.js'
 
 export type ExcerptRequest = Omit<ServerMessageOf<'HISTORY_READ'>, 'nonce' | 'type'>
@@ -44,7 +44,7 @@ export function ownExcerpt(needs: ExcerptNeeds, request: ExcerptRequest): Excerp
   let [to, bytes] = [after, 0]
   for (const found of history.inLogOrder(query)) {
     if (bytes >= maxBytes && to > after) break
-    bytes += stepBytes
+    bytes += stepBytes * stepsOf(found)
     if (found.run === undefined) to = Math.max(to, Math.min(upTo, found.index - 1))
     else {
       const slice = cut(found, 0, found.run.endWithin(0, Math.max(1, maxBytes - bytes)))

@@ -21,10 +21,21 @@ import type { History, PolicyFloors, Wanted } from '../scanning/history.js'
 import { firstStretchOf } from './message-expiry.js'
 import type { Losses, Lost } from '../gaps/losses.js'
 import type { TableParts } from '../../mqtt-sessions/parts.js'
-import { clip, timestampOf, unbounded, type Found, type Query, type Selection } from '../values/scan.js'
+import {
+  clip,
+  stepsOf,
+  timestampOf,
+  unbounded,
+  type Found,
+  type Query,
+  type Selection,
+} from '../values/scan.js'
 import type { Interval } from '../values/intervals.js'
 
-export interface ReaderNeeds extends Pick<TableParts, 'log' | 'platform' | 'readingRights' | 'wallClock'> {
+export interface ReaderNeeds extends Pick<
+  TableParts,
+  'log' | 'platform' | 'readingRights' | 'turnBudget' | 'wallClock'
+> {
   readonly history: History
   readonly losses: Losses
   readonly remoteReads: Pick<RemoteReads, 'find' | 'isPossible' | 'isProvisional'>
@@ -95,6 +106,8 @@ export interface Picked {
  */
 export const lookBytes = 128
 export const stepBytes = 2_048
+/** An open scan reads all selected messages on its way. Over more log entries than this, a new one is cheaper. */
+const maxPassed = 4_096
 
 /**
  * A part of the requested range that has one source, such as the log or the history, and one set of retention rules.
@@ -211,8 +224,9 @@ export class Reader {
         : isBackward && run
           ? lastOf(found)
           : found.index
-      budget.bytes -= run === undefined || isByTime ? stepBytes : lookBytes
+      budget.bytes -= run === undefined || isByTime ? stepBytes * stepsOf(found) : lookBytes
       if (run === undefined) section.head = undefined
+      if (run === undefined && found.costUs !== undefined) this.#chargeTurn(found.costUs, budget)
       // Reading never pauses between equal timestamps, which the two sides of a partition may have issued.
       if (!this.#hasReached(first)) {
         this.skipTo(first - sign)
@@ -294,7 +308,9 @@ export class Reader {
    */
   #peekAt(index: LogIndex): Slice | undefined {
     for (;;) {
+      const isFar = index - this.position > maxPassed
       this.skipTo(index - 1)
+      if (isFar && this.#current.remote === undefined) this.#close()
       const found = this.peek({ bytes: Infinity })
       if (found === undefined || found.index >= index) return found
     }
@@ -479,6 +495,13 @@ export class Reader {
     const upTo = Math.min(this.#common, this.#request.end)
     if (common < upTo) this.#replaced.unshift([common, upTo])
     this.#divergeAt(common)
+  }
+
+  /** Ends the step early once the turn's budget is spent, unless the caller cannot continue later. */
+  #chargeTurn(costUs: number, budget: Budget): void {
+    const { turnBudget } = this.needs
+    turnBudget.spend(costUs)
+    if (turnBudget.isSpent && budget.bytes < Infinity) budget.bytes = Math.min(0, budget.bytes)
   }
 
   #startAt(position: ReadPosition): void {

@@ -1,12 +1,13 @@
-/** Scans the stored messages of one epoch: a few topics through the indexes, or many by reading everything. */
+/** Scans the stored messages of one epoch: a few topics one by one through the indexes, or many together. */
 import type { Epoch, LogIndex, Timestamp } from '@jwp/protocol'
 import { bytesIn } from '../values/fair-shares.js'
 import { extentsWithin } from '../segments/extents.js'
 import { merge, unbounded, type Bounds, type Found, type Query } from '../values/scan.js'
-import { mayHave, scanPages, seriesIn } from '../segments/lookups.js'
+import { mayHave, seriesIn } from '../segments/lookups.js'
 import { addLive, type Series, type Stretch } from '../segments/series.js'
 import type { StoredHistory } from '../storage/stored-history.js'
 import type { TopicRow } from '../storage/topic-rows.js'
+import { scanManyTopics } from './many-topics.js'
 
 /** Up to this many topics are read through the indexes, at one lookup per topic and segment. */
 const maxSeeks = 256
@@ -21,7 +22,7 @@ export function fewTopicsOf({ topics }: StoredHistory, { selection }: Query): To
   return [...rows].filter(({ topic, newestTimestamp }) => selection.floorOf(topic) < newestTimestamp)
 }
 
-/** Whether reading everything is cheaper than looking these topics up. */
+/** Whether these topics have so many of the messages that they are better read together. */
 export const areMostOf = ({ topics }: StoredHistory, rows: readonly TopicRow[] = []): boolean =>
   rows.length > 8 && 2 * bytesIn(rows) > topics.bytes
 
@@ -33,7 +34,7 @@ export function* scanEpoch(
 ): Generator<Found> {
   const { segments } = storedHistory.store
   const extents = extentsWithin(segments.extents.of(epoch), query, query.isBackward)
-  if (topics === undefined) for (const extent of extents) yield* scanPages(segments, extent, query)
+  if (topics === undefined) yield* scanManyTopics(storedHistory, extents, query)
   else if (extents.next().done !== true)
     yield* merge(
       topics.map((row) => scanTopic(storedHistory, epoch, row, query)),

@@ -8,7 +8,7 @@ import { partOf, totalsOf } from '../segments/series.js'
 import type { Interval } from '../values/intervals.js'
 import { PolicyEnds } from './policy-ends.js'
 import { rangesOf, within, without, type Range } from '../values/ranges.js'
-import { merge, Selection, unbounded, type Found, type Query } from '../values/scan.js'
+import { merge, Selection, stepsOf, unbounded, type Found, type Query } from '../values/scan.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 import type { StorageParts } from '../storage/parts.js'
 import { CutoffFloors } from './cutoff-floors.js'
@@ -165,8 +165,9 @@ export class History {
     })
     const bounds = { afterTimestamp: Math.max(0, since - 1), beforeTimestamp: upTo + 1 }
     let steps = 0
-    for (const { run } of this.inTimeOrder({ ...unbounded, ...bounds, selection, isBackward: true }))
-      if (run !== undefined || ++steps === maxSearchSteps) return run?.lastTimestamp ?? upTo
+    for (const found of this.inTimeOrder({ ...unbounded, ...bounds, selection, isBackward: true }))
+      if (found.run !== undefined || (steps += stepsOf(found)) >= maxSearchSteps)
+        return found.run?.lastTimestamp ?? upTo
     return 0
   }
 

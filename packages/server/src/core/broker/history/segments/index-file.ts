@@ -177,14 +177,18 @@ export class IndexFile implements SegmentIndex {
     return []
   }
 
-  *all(): Generator<readonly [string, Posting[]]> {
-    const bytes = this.#bytes(0, this.length)
-    const whole = new IndexFile(this.segment, this.length, (at, length) => bytes.subarray(at, at + length))
+  *all(isWanted?: (topic: string) => boolean): Generator<readonly [string, Posting[]]> {
+    // With few topics, most of the file is groups, which may not be wanted.
+    const isSparse = isWanted !== undefined && this.length > 2_048 * (this.#head ??= this.#readHead()).buckets
+    const bytes = isSparse ? undefined : this.#bytes(0, this.length)
+    const whole = bytes
+      ? new IndexFile(this.segment, this.length, (at, length) => bytes.subarray(at, at + length))
+      : this
     // Reading the pages also reads the head, so that a complete pass checks every byte of the file.
     for (let k = 0; whole.pages.length > 0 && k < whole.#head!.buckets; k++)
       for (const bucket = whole.#bucket(k); !bucket.isDone;) {
-        const topic = bucket.text()
-        for (const [, read] of whole.#groupsIn(bucket.sized())) yield [topic, read()]
+        const [topic, entry] = [bucket.text(), bucket.sized()]
+        if (isWanted?.(topic) !== false) for (const [, read] of whole.#groupsIn(entry)) yield [topic, read()]
       }
   }
 

@@ -110,6 +110,12 @@ export function readStretches(segments: Segments, extent: Extent, stretches: rea
   return slices
 }
 
+/** The position of a record or page, which may begin outside the extent. */
+export const markerIn = (extent: Extent, { index, timestamp }: Posting): Progress => ({
+  index: Math.min(extent.last, Math.max(index, extent.first)),
+  timestamp: Math.min(extent.lastTimestamp, Math.max(timestamp, extent.firstTimestamp)),
+})
+
 export interface PageScan extends Bounds {
   readonly isBackward: boolean
   /** The topic's messages up to this timestamp are not wanted. Default: all are. */
@@ -130,10 +136,7 @@ export function* scanPages(
   if (segment === undefined) return
   const { isBackward, selection } = scan
   const bounds = boundsIn(extent, scan)
-  const markerAt = ({ index, timestamp }: Posting): Progress => ({
-    index: Math.min(extent.last, Math.max(index, extent.first)),
-    timestamp: Math.min(extent.lastTimestamp, Math.max(timestamp, extent.firstTimestamp)),
-  })
+  const markerAt = (posting: Posting): Progress => markerIn(extent, posting)
   let skips = 0
   for (const page of segment.livePages(segment.ordinalsOf(extent, bounds), isBackward, dead)) {
     if (!isBackward) yield markerAt(page)

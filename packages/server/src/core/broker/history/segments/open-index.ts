@@ -10,7 +10,8 @@ export interface SegmentIndex {
   mayHave(topic: string): boolean
   /** The topic's first or last few records with ordinals in [`from`, `to`), in file order. Empty only if it has none. */
   postings(topic: string, from: number, to: number, isBackward: boolean): Posting[]
-  all(): Iterable<readonly [topic: string, readonly Posting[]]>
+  /** @param isWanted default: every topic is */
+  all(isWanted?: (topic: string) => boolean): Iterable<readonly [topic: string, readonly Posting[]]>
 }
 
 export const postingFields = 6
@@ -94,7 +95,8 @@ export class OpenIndex implements SegmentIndex {
     return rows.map((row) => postingAt(this.#records, row))
   }
 
-  *all(): Generator<readonly [string, Posting[]]> {
-    for (const topic of this.#newest.keys()) yield [topic, this.postingsAt(this.recordsOf(topic))]
+  *all(isWanted?: (topic: string) => boolean): Generator<readonly [string, Posting[]]> {
+    for (const topic of this.#newest.keys())
+      if (isWanted?.(topic) !== false) yield [topic, this.postingsAt(this.recordsOf(topic))]
   }
 }

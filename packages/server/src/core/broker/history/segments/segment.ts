@@ -137,7 +137,7 @@ export class Segment {
   /** The page with this message. A rebuilt index has no page for erased or lost records: the result then spans them. */
   pageAround(ordinal: number): Posting {
     return this.lookUp(({ pages }) => {
-      const next = firstPage(pages, (page) => page.ordinal > ordinal)
+      const next = firstRow(pages, (page) => page.ordinal > ordinal)
       const page = next === 0 ? nothing : postingAt(pages, next - 1)
       if (ordinal < page.ordinal + page.count) return page
       const end =
@@ -163,7 +163,7 @@ export class Segment {
     if (isWhole && beforeIndex > extent.last && beforeTimestamp > extent.lastTimestamp) return [from, to]
     return this.lookUp(({ pages }) => {
       const search = (holds: (page: Posting) => boolean): number =>
-        firstPage(pages, (page) => page.ordinal >= to || (page.ordinal >= from && holds(page)))
+        firstRow(pages, (page) => page.ordinal >= to || (page.ordinal >= from && holds(page)))
       const ordinalAt = (k: number): number =>
         k < 0 ? from : Math.max(from, Math.min(to, pages[k * postingFields] ?? to))
       const low = search(({ index, timestamp }) => index > afterIndex + 1 && timestamp > afterTimestamp + 1)
@@ -216,12 +216,12 @@ export class Segment {
 
 const nothing: Posting = { ordinal: 0, count: 0, offset: 0, length: 0, index: 0, timestamp: 0 }
 
-/** The number of the first page that satisfies `holds`, which must also hold for all later ones. */
-function firstPage(pages: ArrayLike<number>, holds: (page: Posting) => boolean): number {
-  let [low, high] = [0, pages.length / postingFields]
+/** The number of the first page or record that satisfies `holds`, which must also hold for all later ones. */
+export function firstRow(rows: ArrayLike<number>, holds: (row: Posting) => boolean): number {
+  let [low, high] = [0, rows.length / postingFields]
   while (low < high) {
     const middle = (low + high) >>> 1
-    if (holds(postingAt(pages, middle))) high = middle
+    if (holds(postingAt(rows, middle))) high = middle
     else low = middle + 1
   }
   return low

@@ -54,6 +54,8 @@ export class Segments implements SegmentOwner {
   readonly recentPages = new RecentPages()
   changes = new Changes()
   nextId = 1
+  /** Changes whenever records are written. */
+  appends = 0
   /** The size at which a segment is full. */
   segmentBytes = Infinity
   /** The damage and the warnings that the owner has yet to take. */
@@ -96,6 +98,7 @@ export class Segments implements SegmentOwner {
     onRecord: (slice: ClassifiedSlice, record: Posting) => void,
   ): Appended[] {
     const appended: Appended[] = []
+    this.appends++
     let left = slices.reduce((sum, { run }) => sum + run.byteLength + 8 * run.count + headerBytes, 0)
     for (let [k, from] = [0, 0]; k < slices.length;) {
       const segment = this.#openFor(source)

@@ -7,6 +7,7 @@ import { ExpiryMarks } from '../loss/expiry-marks.js'
 import { Skips } from '../loss/skips.js'
 import type { FileWrite, HistoryFiles } from '../segments/files.js'
 import { readStretches, seriesByTime } from '../segments/lookups.js'
+import { RecentMatches } from '../segments/matches.js'
 import type { ClassifiedSlice } from '../segments/record.js'
 import type { Source } from '../segments/segment.js'
 import { SegmentStore } from '../segments/segment-store.js'
@@ -41,6 +42,7 @@ export class StoredHistory {
   readonly skips = new Skips()
   readonly ends: Ends = { index: 0, upTo: new Map(), former: undefined }
   store: SegmentStore
+  matches = new RecentMatches()
   /** A lower bound of the time between the previous process's last write and the opening of the store. */
   readonly downtimeMs: number
   /**
@@ -218,6 +220,7 @@ export class StoredHistory {
     if (this.files instanceof StoreFiles) this.files.load()
     this.#interruptions = this.layout + 1
     this.topics.clear()
+    this.matches = new RecentMatches()
     this.store = new SegmentStore(this.files, this.topics)
     this.store.segments.onDamage = this.onDamage
     this.#coverage = (this.store.stored?.state as HistoryState | undefined)?.coverage ?? []

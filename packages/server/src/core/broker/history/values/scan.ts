@@ -12,6 +12,7 @@ export class Selection {
   /** Every matching topic begins with this, which rejects most others quickly. */
   readonly #prefix: string
   readonly #floors = new Map<string, Timestamp>()
+  #key: string | undefined
   #sketchKeys: readonly (readonly number[])[] | undefined
   #mayReadIn: ((range: LostRange) => boolean) | undefined
   readonly #readable = new Map<LostRange, boolean>()
@@ -33,14 +34,24 @@ export class Selection {
     this.#prefix = filters.length === 1 ? filters[0]!.replace(/\/?[+#].*/s, '') : ''
   }
 
+  /** Selections with the same key match the same topics. */
+  get key(): string {
+    return (this.#key ??= JSON.stringify([this.broadcasts, this.filters]))
+  }
+
+  /** Whether the topic is asked for, although it may be hidden. */
+  matches(topic: string): boolean {
+    return topic === ''
+      ? this.broadcasts
+      : topic.startsWith(this.#prefix) && this.#tree.matchedBy(topic).length > 0
+  }
+
   /** The topic's messages up to this timestamp are not selected. */
   floorOf(topic: string): Timestamp {
     if (topic === '' ? !this.broadcasts : !topic.startsWith(this.#prefix)) return Infinity
     let floor = this.#floors.get(topic)
-    if (floor === undefined) {
-      const matches = topic === '' || this.#tree.matchedBy(topic).length > 0
-      this.#floors.set(topic, (floor = matches ? this.hiddenUpTo(topic) : Infinity))
-    }
+    if (floor === undefined)
+      this.#floors.set(topic, (floor = this.matches(topic) ? this.hiddenUpTo(topic) : Infinity))
     return floor
   }
 
@@ -101,9 +112,17 @@ export interface Progress {
   readonly index: LogIndex
   readonly timestamp: Timestamp
   readonly run?: undefined
+  /** An estimate of the time that this step took, if it was more than an ordinary one. */
+  readonly costUs?: number
 }
 
 export type Found = Slice | Progress
+
+const stepUs = 10
+
+/** The number of ordinary steps that this result counts as. */
+export const stepsOf = (found: Found): number =>
+  1 + (found.run === undefined ? Math.floor((found.costUs ?? 0) / stepUs) : 0)
 
 export interface Query extends Bounds {
   readonly selection: Selection
