@@ -59,6 +59,7 @@ export async function runStalls(args: string[]): Promise<number> {
       sizes.flatMap((size) => [`turn ×${size}`, `total ×${size}`]),
     ),
   )
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
   const benches = sizes.map((size) => new Bench(size, values.keep))
   let broken = 0
   try {

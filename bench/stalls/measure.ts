@@ -21,6 +21,8 @@ export const disturbances = {
 }
 export type Disturbance = keyof typeof disturbances
 
+const longRestMs = 600_000
+
 export interface Result extends ProbeReport {
   /** Why the figures are incomplete. */
   readonly trouble?: string | undefined
@@ -43,6 +45,10 @@ export class Bench {
     const { servers } = this.#stage
     await servers.start()
     await fill(this.#stage)
+    // The fleet catches up here, so that it need not after every restore.
+    const fleet = await connectFleet(this.#stage)
+    await servers.rest(longRestMs)
+    for (const device of fleet) device.close()
     await servers.rest()
     await servers.save(this.#copy)
   }
@@ -83,6 +89,7 @@ export class Bench {
       for (const device of this.#fleet) device.close()
       await servers.start(this.#copy)
       this.#fleet = await connectFleet(this.#stage)
+      await servers.rest(longRestMs)
     }
     await until(() => this.#fleet.every((device) => device.isConnected), 'the fleet is connected', limitMs)
   }

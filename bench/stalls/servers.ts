@@ -13,7 +13,6 @@ export const operatorToken = 'the-operator-token-of-the-bench'
 export const limitMs = 120_000
 /** The servers are at rest once they use less than this share of a core together. */
 const restingShare = 0.08
-const restWithinMs = 30_000
 
 type Probe = (request: ProbeRequest) => Promise<ProbeReport | undefined>
 
@@ -28,7 +27,10 @@ export class Servers {
   readonly #probes = new Map<number, Probe>()
   readonly #listener = createServer((socket) => void this.#probeConnected(socket))
 
-  constructor(private readonly logBytes: number) {}
+  constructor(private readonly logBytes: number) {
+    // The data takes gigabytes, so remove it also if the run is interrupted.
+    process.once('exit', () => rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 }))
+  }
 
   get folder(): string {
     return this.#processes.folder
@@ -118,11 +120,11 @@ export class Servers {
   }
 
   /** Waits until the work that a request has left behind is done. @returns false if it goes on */
-  async rest(): Promise<boolean> {
+  async rest(withinMs = limitMs): Promise<boolean> {
     const totalMs = async (): Promise<number> =>
       (await this.ask('read')).reduce((sum, report) => sum + report.totalMs, 0)
     for (
-      let [untilMs, before] = [performance.now() + restWithinMs, await totalMs()];
+      let [untilMs, before] = [performance.now() + withinMs, await totalMs()];
       performance.now() < untilMs;
     ) {
       await pause(200)

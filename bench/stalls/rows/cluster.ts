@@ -46,6 +46,21 @@ export const clusterRows: readonly Row[] = [
       await pause(4_000)
     },
   },
+  {
+    name: 'Crowd: devices return after all these messages',
+    isDestructive: true,
+    run: (stage) =>
+      inParallel(stage.scaled(counts.connected), async (k) => (await stage.mqtt(deviceLogin(k))).receive(1)),
+  },
+  ...Object.entries({
+    devices: async (stage: Stage) => (await stage.mqtt()).subscribe(['news']),
+    'JSON clients': (stage: Stage) => stage.json({ subscribe: ['news'] }),
+  }).map(([who, subscribe]): Row => ({
+    name: `Crowd: ${who} get one message`,
+    needsAll: true,
+    prepare: (stage) => inParallel(stage.scaled(crowd), () => subscribe(stage)),
+    run: (stage) => stage.post('/messages', { topic: 'news', payload: text }),
+  })),
   ...crowdRows('devices with wills', (stage, k) =>
     stage.mqtt({
       ...deviceLogin(k),

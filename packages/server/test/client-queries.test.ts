@@ -1,7 +1,7 @@
 /** What `jwp clients` reports, compared with what the clients then receive. */
 import { Random } from '@jwp/protocol'
 import test from 'ava'
-import { finish } from '#dist/core/broker/monitoring/job.js'
+import { finish } from '#dist/core/base/turn-budget.js'
 import { mergePages, PageCollector, type Page, type SortKey } from '#dist/core/broker/monitoring/paging.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'
 import { connect, disconnect, publish, mqttFixture, subscribe, unsubscribe } from './support/mqtt-fixture.js'

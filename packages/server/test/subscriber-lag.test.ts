@@ -2,8 +2,8 @@
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import type { SubscriberLag } from '#dist/core/broker/monitoring/clients/subscriber-lag.js'
-import { finish } from '#dist/core/broker/monitoring/job.js'
-import { LagSampler } from '#dist/shell/lag-metrics.js'
+import { finish } from '#dist/core/base/turn-budget.js'
+import { Sampler } from '#dist/shell/sampler.js'
 import { HistoryCore, range } from './support/history-core.js'
 import { connect, subscribe } from './support/mqtt-fixture.js'
 import { operatorOf } from './support/operator-queries.js'
@@ -54,7 +54,11 @@ const lagging: SubscriberLag = new Map([['mqtt', { subscribers: 1, max: 7, missi
 
 test('lag: a scrape does not wait for a slow count, and starts no second one', async (t) => {
   const counts: ((lag: SubscriberLag) => void)[] = []
-  const sampler = new LagSampler(() => new Promise((resolve) => counts.push(resolve)))
+  const sampler = new Sampler<SubscriberLag>(
+    () => new Promise((resolve) => counts.push(resolve)),
+    new Map(),
+    4,
+  )
   await sampler.refresh()
   await sampler.refresh()
   t.deepEqual([counts.length, sampler.latest.size], [1, 0])
@@ -64,8 +68,10 @@ test('lag: a scrape does not wait for a slow count, and starts no second one', a
 
 test('lag: a count that fails leaves the previous one, and is repeated', async (t) => {
   let counts = 0
-  const sampler = new LagSampler(() =>
-    counts++ === 0 ? Promise.resolve(lagging) : Promise.reject(new Error('busy')),
+  const sampler = new Sampler<SubscriberLag>(
+    () => (counts++ === 0 ? Promise.resolve(lagging) : Promise.reject(new Error('busy'))),
+    new Map(),
+    4,
   )
   await eventually('it has counted again after a failure', async () => {
     await sampler.refresh()

@@ -1,7 +1,7 @@
 /** What `jwp topics` reports, compared with what the history returns. */
 import { parseCursor } from '@jwp/protocol/internal'
 import test from 'ava'
-import { finish } from '#dist/core/broker/monitoring/job.js'
+import { finish } from '#dist/core/base/turn-budget.js'
 import { HistoryCore } from './support/history-core.js'
 import { connect, disconnect, publish, retain, mqttFixture, subscribe } from './support/mqtt-fixture.js'
 import { operatorOf } from './support/operator-queries.js'

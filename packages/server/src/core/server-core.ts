@@ -24,7 +24,7 @@ import { inspectionOf, statusOf, type Inspection } from './status.js'
 import type { TurnChanges } from './base/turn-changes.js'
 import type { AccountAdditions } from './broker/operators/account-additions.js'
 import type { Users } from './broker/operators/users.js'
-import { finish } from './broker/monitoring/job.js'
+import { finish } from './base/turn-budget.js'
 import type { LoadReport } from './broker/monitoring/load-report.js'
 import type { Queries } from './broker/monitoring/queries.js'
 import type { Command } from './broker/common/commands.js'
@@ -121,9 +121,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return this.#components.queries
   }
 
-  /** For `jwp groups` and metrics. */
+  /** The consumer groups, counted without a pause. */
   groups(): GroupReport[] {
-    return this.#components.groupReports.all()
+    return finish(this.queries.groups())
   }
 
   /** For `jwp usage`. @param username undefined: the heaviest users */

@@ -2,6 +2,7 @@
  * One turn of the server's event loop: inputs are handled one by one, then `end` runs. The turn's output is sent as one
  * batch per receiver, in the order of the steps below.
  */
+import type { LogRun } from '@jwp/protocol'
 import { mayRetain } from '@jwp/protocol/internal'
 import type { Housekeeping } from './broker/housekeeping.js'
 import type { Parts } from './parts.js'
@@ -11,8 +12,12 @@ import type { Parts } from './parts.js'
  * one.
  */
 const maxAppliedPerTurn = 8_192
-/** Limits a turn to about a thousand MQTT session operations, since one entry may hold thousands. */
-const maxSessionBytesPerTurn = 131_072
+/** What applying entries gets in a turn whose budget is spent. It suffices for `maxAppliedPerTurn` plain messages. */
+const leastApplyUs = 10_000
+/** Up to this many messages are applied without adding up their cost. */
+const fewMessages = 512
+/** The cost of applying an entry. One that is not a message may hold thousands of operations, so its size counts. */
+const applyUs = { message: 1, retained: 10, other: 20, otherByte: 0.15 }
 
 /** A component with timers. */
 export interface Timed {
@@ -214,19 +219,32 @@ export class Turn {
     return hasControlEntry
   }
 
+  /** Charges the entries to the budget. */
   #countToApply(): number {
-    const { commit, log } = this.needs
+    const { commit, log, turnBudget } = this.needs
     const { applied } = commit
     const to = Math.min(commit.index, applied + maxAppliedPerTurn)
-    if (to - applied < 2 || to - applied - log.activitiesBetween(applied, to) < 2) return maxAppliedPerTurn
-    let [count, bytesLeft] = [0, maxSessionBytesPerTurn]
+    const due = to - applied
+    if (due < 2 || (due <= fewMessages && due - log.activitiesBetween(applied, to) < 2))
+      return maxAppliedPerTurn
+    const allowedUs = Math.max(leastApplyUs, turnBudget.leftUs)
+    let [count, costUs] = [0, 0]
     for (const run of log.mixedRunsBetween(applied + 1, to)) {
-      if (run.kind === 'session' && run.byteLength >= bytesLeft) return count + run.endWithin(0, bytesLeft)
-      if (run.kind === 'session') bytesLeft -= run.byteLength
-      count += run.count
+      const eachUs = applyUsOf(run)
+      const taken = Math.min(run.count, Math.ceil((allowedUs - costUs) / eachUs))
+      count += taken
+      costUs += taken * eachUs
+      if (costUs >= allowedUs) break
     }
+    turnBudget.spend(costUs)
     return count
   }
+}
+
+/** The mean cost of applying one of these entries. */
+function applyUsOf(run: LogRun): number {
+  if (run.kind === 'activity') return mayRetain(run) ? applyUs.retained : applyUs.message
+  return applyUs.other + (applyUs.otherByte * run.byteLength) / run.count
 }
 
 /** `Infinity` if none has a deadline. */

@@ -187,7 +187,6 @@ export class HttpServer {
       () => ({
         status: core().status(),
         figures: core().figures(),
-        groups: core().groups(),
         counters: {
           ...clients.counters,
           unsentBytes: clients.unsentBytes,
@@ -197,7 +196,10 @@ export class HttpServer {
           longestTurn: longestTurn(),
         },
       }),
-      () => this.cluster.run(core().queries.subscriberLag()),
+      {
+        lag: () => this.cluster.run(core().queries.subscriberLag()),
+        groups: () => this.cluster.run(core().queries.groups()),
+      },
     )
     return this.server.certificateExpiry.addTo(this.#metrics)
   }

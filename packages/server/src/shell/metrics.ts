@@ -3,10 +3,12 @@ import type { GroupReport, ServerStatus } from '@jwp/protocol'
 import { lossCauses, sparesOf } from '@jwp/protocol/internal'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
+import type { SubscriberLag } from '../core/broker/monitoring/clients/subscriber-lag.js'
 import type { RefusalCounts } from './refusal-log.js'
 import { withAllEvents } from './event-counts.js'
 import { describeGroups } from './group-metrics.js'
-import { describeLag, LagSampler, type CountLag } from './lag-metrics.js'
+import { describeLag } from './lag-metrics.js'
+import { Sampler } from './sampler.js'
 import type { TurnCost } from './turn-meter.js'
 
 export interface ShellCounters {
@@ -28,8 +30,13 @@ export interface ShellCounters {
 export interface Snapshot {
   readonly status: ServerStatus
   readonly figures: ServerFigures
-  readonly groups: readonly GroupReport[]
   readonly counters: ShellCounters
+}
+
+/** The figures that take several turns to count. */
+export interface Counts {
+  readonly lag: () => Promise<SubscriberLag>
+  readonly groups: () => Promise<readonly GroupReport[]>
 }
 
 type Read = (now: Snapshot) => number
@@ -40,11 +47,12 @@ interface Figures {
 }
 
 /** @throws Error if the metrics library cannot be loaded */
-export function serverMetrics(read: () => Snapshot, countLag: CountLag): MetricsRegistry {
+export function serverMetrics(read: () => Snapshot, counts: Counts): MetricsRegistry {
   let now = read()
-  const lag = new LagSampler(countLag)
+  const lag = new Sampler<SubscriberLag>(counts.lag, new Map(), 4)
+  const groups = new Sampler(counts.groups, [], 0)
   const registry = new MetricsRegistry(async () => {
-    await lag.refresh()
+    await Promise.all([lag.refresh(), groups.refresh()])
     now = read()
   })
   const figures: Figures = {
@@ -81,7 +89,7 @@ export function serverMetrics(read: () => Snapshot, countLag: CountLag): Metrics
   describeLog(figures)
   describeClients(figures)
   describeLag(registry, () => lag.latest)
-  describeGroups(registry, () => now.groups)
+  describeGroups(registry, () => groups.latest)
   describeQuotas(registry, () => now.status)
   describeLosses(registry, () => now.status)
   return registry

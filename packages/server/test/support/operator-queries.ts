@@ -2,7 +2,7 @@
 import type { ClientSort, ClientSummary, TopicReport, TopicSort } from '@jwp/protocol/internal'
 import type { ClientSelection } from '#dist/core/broker/monitoring/clients/client-list.js'
 import type { Findings, Lookup, Match } from '#dist/core/broker/monitoring/clients/client-lookup.js'
-import { finish } from '#dist/core/broker/monitoring/job.js'
+import { finish } from '#dist/core/base/turn-budget.js'
 import type { Page } from '#dist/core/broker/monitoring/paging.js'
 import type { HistoryCore } from './history-core.js'
 

@@ -9,8 +9,18 @@
 /** Work in steps. Each `yield` gives the cost of the step that it ends; the state may change before the next one. */
 export type Steps<Result> = Generator<number, Result, void>
 
+/** Takes all steps without a pause. */
+export function finish<Result>(steps: Iterator<unknown, Result, void>): Result {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}
+
 /** A fifth of the limit of 100 ms per turn. The rest is for the turn's input, garbage collection and bad estimates. */
 const turnUs = 20_000
+/** The speed of reading, encoding and writing messages. Searches count their steps in bytes too. */
+const bytesPerUs = 64
 
 export class TurnBudget {
   #leftUs = turnUs
@@ -18,6 +28,18 @@ export class TurnBudget {
 
   get isSpent(): boolean {
     return this.#leftUs <= 0
+  }
+
+  get leftUs(): number {
+    return Math.max(0, this.#leftUs)
+  }
+
+  get leftBytes(): number {
+    return this.leftUs * bytesPerUs
+  }
+
+  spendBytes(bytes: number): void {
+    this.#leftUs -= bytes / bytesPerUs
   }
 
   spend(costUs: number): void {

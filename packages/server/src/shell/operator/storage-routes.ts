@@ -5,10 +5,10 @@ import { oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
 
 /** `jwp groups`: GET lists the consumer groups, POST deletes those of one name, or retries their dead letters. */
-const groupsRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
+const groupsRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/groups',
   isForPages: true,
-  read: () => [200, { groups: core().groups() }],
+  read: async () => [200, { groups: await cluster.run(core().queries.groups()) }],
   change: ({ does, name, by }) => {
     const action = oneOf(['delete', 'retry'] as const, does, 'the action')
     const whyNot = whyNoGroupName(name)

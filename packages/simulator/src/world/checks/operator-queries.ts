@@ -13,19 +13,20 @@ const page = { isDescending: true, limit: 100 }
 /** A server starts its next round of queries after so many turns. */
 const restTurns = 200
 
-function* rounds({ queries }: ServerCore): Generator<void> {
+function* rounds({ queries }: ServerCore): Generator<unknown, void, void> {
   for (;;) {
     yield* queries.answer({ ask: 'clients', selection: {}, page: { ...page, sort: 'lag' } })
     yield* queries.offlineClients({}, { ...page, sort: 'lag' })
     yield* queries.resolveClient({ id: 'm0', topic: 'data/m1' }, [], new Set())
     yield* queries.topics(undefined, { ...page, sort: 'last' })
     yield* queries.messages({ filter: '#', limit: 20, payloadBytes: 16 })
+    yield* queries.groups()
     for (let turn = 0; turn < restTurns; turn++) yield
   }
 }
 
 export class OperatorQueries extends Checker implements Observer {
-  readonly #rounds = new Map<ServerProcess, Generator<void>>()
+  readonly #rounds = new Map<ServerProcess, Generator<unknown, void, void>>()
 
   serverTurnEnded(server: ServerProcess): void {
     if (this.world.plan.isWatched !== true) return

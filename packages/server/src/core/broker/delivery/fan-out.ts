@@ -5,6 +5,7 @@
 import { earliest } from '../../base/earliest.js'
 import type { ControlEvents } from './control-events.js'
 import type { Replays } from './replays.js'
+import type { Stream } from './stream.js'
 import type { StreamReader } from './stream-reader.js'
 import type { DeliveryParts } from './parts.js'
 
@@ -14,13 +15,16 @@ export interface FanOutNeeds extends DeliveryParts {
   readonly control: Pick<ControlEvents, 'sendOnline' | 'sendPosition'>
 }
 
+/** The cost of one stream's step, besides its bytes, and of one that searches the history. */
+const [stepUs, historyStepUs] = [20, 200]
+
 export class FanOut {
   #hasMore = false
   #nextDeliveryMs = 0
   /** The applied index at the previous delivery. */
   #appliedBefore = 0
-  /** Where in the list of streams the next delivery begins, so that those left for lack of budget come first. */
-  #start = 0
+  /** The lagging streams for which the last turn's budget did not suffice, the longest-waiting first. */
+  #deferred: ReadonlySet<Stream> | undefined
 
   constructor(private readonly needs: FanOutNeeds) {}
 
@@ -30,7 +34,7 @@ export class FanOut {
   }
 
   flush(): void {
-    const { log, commit, time, options, streams, replays, reader, control, turnBudget } = this.needs
+    const { log, commit, time, options, streams, replays, reader } = this.needs
     this.#hasMore = false
     streams.forgetSettledTimes()
     if (options.timing.deliverEveryMs > 0) {
@@ -43,34 +47,45 @@ export class FanOut {
     streams.splitOffLagging(log.base)
     streams.splitOffSmallWindows(commit.applied)
     reader.beginTurn()
-    const all = [...streams.all]
-    const start = this.#start
-    this.#start = 0
-    let backlogs: 'none' | 'some read' | 'some left' = 'none'
-    for (let k = 0; k < all.length; k++) {
-      const stream = all[(start + k) % all.length]!
+    let lagging: Set<Stream> | undefined
+    for (const stream of [...streams.all]) {
       if (streams.isStuck(stream)) continue
-      if (stream.isListDue) control.sendOnline(stream)
-      // A fleet that resumes has a backlog per device.
-      const isBacklog =
-        stream.cursor < Math.min(this.#appliedBefore, commit.applied) && stream.clients.size === 1
-      if (isBacklog && backlogs !== 'none' && turnBudget.isSpent) {
-        if (backlogs === 'some read') this.#start = (start + k) % all.length
-        backlogs = 'some left'
-        this.#hasMore = true
-        continue
-      }
-      if (isBacklog) backlogs = 'some read'
-      if (stream.cursor < commit.applied) {
-        const canContinue = reader.read(stream, commit.applied, stream.cursor < this.#appliedBefore)
-        stream.times.wrote(stream.cursor, time.nowMs)
-        if (canContinue && stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
-      }
-      if (stream.positionDueMs !== undefined && time.nowMs >= stream.positionDueMs)
-        control.sendPosition(stream)
+      if (stream.cursor < Math.min(this.#appliedBefore, commit.applied)) (lagging ??= new Set()).add(stream)
+      else this.#step(stream, false)
     }
-    streams.unite(log.base)
+    this.#deferred = lagging && this.#stepLagging(lagging)
+    streams.unite(log.base, commit.applied)
     this.#appliedBefore = commit.applied
+  }
+
+  /** @returns the streams that must wait for the next turn */
+  #stepLagging(lagging: ReadonlySet<Stream>): Set<Stream> {
+    const { streams, turnBudget } = this.needs
+    const left = new Set([...(this.#deferred ?? []), ...lagging].filter((stream) => lagging.has(stream)))
+    for (const stream of left) {
+      left.delete(stream)
+      if (stream.clients.size === 0 || streams.isStuck(stream)) continue
+      // Stop only after progress, or a fleet that waits for history would cause turn after turn.
+      if (this.#step(stream, true) && turnBudget.isSpent) break
+    }
+    this.#hasMore ||= left.size > 0
+    return left
+  }
+
+  /** @returns false if the stream waits for history */
+  #step(stream: Stream, isBehind: boolean): boolean {
+    const { log, commit, time, streams, reader, control, turnBudget } = this.needs
+    let canContinue = true
+    if (stream.isListDue) control.sendOnline(stream)
+    if (stream.cursor < commit.applied) {
+      const costUs = stream.cursor < log.base ? historyStepUs : stepUs
+      canContinue = reader.read(stream, commit.applied, isBehind)
+      if (canContinue) turnBudget.spend(costUs)
+      stream.times.wrote(stream.cursor, time.nowMs)
+      if (canContinue && stream.cursor < commit.applied && !streams.isStuck(stream)) this.#hasMore = true
+    }
+    if (stream.positionDueMs !== undefined && time.nowMs >= stream.positionDueMs) control.sendPosition(stream)
+    return canContinue
   }
 
   nextDeadlineMs(): number | undefined {

@@ -1,4 +1,4 @@
-/** Answers requests for pages of history and for retained messages, in order per client, within a budget per turn. */
+/** Answers requests for pages of history and for retained messages, in order per client, within the turn's budget. */
 import {
   anonymous,
   defaultHistoryLimit,
@@ -49,8 +49,10 @@ interface Request {
 const maxPageBytes = 4_194_304
 const maxPending = 1_024
 const waitMs = 3_000
-/** The budget per turn for all clients. */
-const turnBytes = 2_048 * stepBytes
+/** What pages get in a turn whose budget is spent. */
+const leastBytes = 64 * stepBytes
+/** The cost of opening a request's reader. */
+const openBytes = 4 * stepBytes
 
 export class Pages implements SessionListener {
   /** The longest-waiting client comes first. */
@@ -110,6 +112,7 @@ export class Pages implements SessionListener {
 
   flush(): void {
     if (this.#pending.size === 0) return
+    const turnBytes = Math.max(leastBytes, this.needs.turnBudget.leftBytes)
     const budget = { bytes: turnBytes }
     for (const [client, requests] of [...this.#pending]) {
       if (budget.bytes <= 0) {
@@ -127,7 +130,9 @@ export class Pages implements SessionListener {
       if (isAnswered)
         this.needs.connectionUsage.add(client, -heapCosts.request(requests.shift()!.command.filters))
       if (requests.length > 0) this.#pending.set(client, requests)
+      if (!request.isWaiting) budget.bytes -= openBytes
     }
+    this.needs.turnBudget.spendBytes(turnBytes - budget.bytes)
   }
 
   nextDeadlineMs(): number | undefined {

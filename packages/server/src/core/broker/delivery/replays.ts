@@ -1,6 +1,6 @@
 /**
  * Schedules replays for new subscriptions. A client's stream is paused meanwhile, so live messages follow the history. All
- * replays share one budget per turn, so they cannot starve other work.
+ * replays share the turn's budget, so they cannot starve other work.
  */
 import { maxFilters, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
@@ -13,8 +13,8 @@ import type { LogProjection, Restart } from '../../replication/services.js'
 import { Replay, type ReplayRequest } from './replay.js'
 import type { DeliveryParts } from './parts.js'
 
-/** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
-const turnBytes = 1_048_576
+/** The cost of a step, besides its bytes. */
+const stepUs = 50
 /**
  * A client's byte budget per round-robin step, and the pause after each step. The pauses leave CPU time for live
  * messages.
@@ -86,19 +86,20 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   flush(): void {
-    const { time, liveTraffic } = this.needs
+    const { time, liveTraffic, turnBudget } = this.needs
     this.nextStepMs = undefined
     if (this.#waiting.size === 0) return
     const { clientBytes, restMs } = liveTraffic.isRecent ? paces.besideLive : paces.alone
-    let left = turnBytes
+    let isFirst = true
     for (const [client, replays] of [...this.#waiting]) {
       if (!this.#canAdvance(client, replays)) continue
       const { pace } = replays[0]!
-      if (left > 0 && time.nowMs >= pace.nextMs) {
-        const budget = { bytes: Math.min(clientBytes, left) }
-        left -= budget.bytes
+      if ((isFirst || !turnBudget.isSpent) && time.nowMs >= pace.nextMs) {
+        const budget = { bytes: clientBytes }
         this.#advance(client, replays, budget)
-        left += budget.bytes
+        turnBudget.spend(stepUs)
+        turnBudget.spendBytes(clientBytes - budget.bytes)
+        isFirst = false
         if (!this.#canAdvance(client, replays) || replays[0]!.reader.isWaiting) continue
         if (++pace.steps > stepsWithoutPause) pace.nextMs = time.nowMs + restMs
       }

@@ -175,6 +175,7 @@ export class StreamReader implements LogProjection {
         bytes += control.add(buffer, stream, run.entryAt(k))
       }
     }
+    if (isBehind) this.needs.turnBudget.spendBytes(bytes)
     hasSkippedRetained ||= hasReachedDurableStart(stream)
     if (hasSkippedRetained) addStaleNotice(this.needs, buffer, stream.clients, 'skipped')
     writer.write(stream, buffer)
@@ -262,6 +263,7 @@ export class StreamReader implements LogProjection {
       if (room === 0) break
       budget.bytes = searchBytes
       const run = backlog.peek(budget)?.run
+      this.needs.turnBudget.spendBytes(searchBytes - budget.bytes)
       const hole = stream.skippedRanges.find(([, to]) => to > backlog.position)
       const isSkipped = run !== undefined && hole !== undefined && hole[0] <= backlog.position
       if (isSkipped) backlog.skipTo(hole[1])
@@ -284,6 +286,7 @@ export class StreamReader implements LogProjection {
       bytes += this.#add(buffer, stream, run.slice(0, count), recipients, 0, maxBytes - bytes, room)
       backlog.take(stream.cursor - passed)
     }
+    this.needs.turnBudget.spendBytes(bytes)
     writer.write(stream, buffer)
     // The reader holds what it has read last. A fleet's readers must not each keep a large message until their next step.
     if (bytes > 2 * historyBytes) this.#backlogs.delete(stream)

@@ -18,8 +18,11 @@ export interface StreamsNeeds {
 
 const rewoundStepBytes = 2_048
 
+/** A stream that lags by more entries than this is far behind. */
+const farEntries = 16_384
+
 export class Streams implements SessionListener {
-  #all: Stream[] = []
+  readonly #all = new Set<Stream>()
   readonly #byClient = new Map<ClientId, Stream>()
   readonly #earlierWriteTimes: EarlierWriteTimes
 
@@ -27,8 +30,8 @@ export class Streams implements SessionListener {
     this.#earlierWriteTimes = new EarlierWriteTimes(needs.time)
   }
 
-  /** All streams. Copy the array before iterating if clients may join, leave or change streams meanwhile. */
-  get all(): readonly Stream[] {
+  /** All streams. Copy them before iterating if clients may join, leave or change streams meanwhile. */
+  get all(): ReadonlySet<Stream> {
     return this.#all
   }
 
@@ -54,7 +57,7 @@ export class Streams implements SessionListener {
     this.#byClient.delete(client)
     this.#earlierWriteTimes.forget(client)
     stream.clients.delete(client)
-    if (stream.clients.size === 0) this.#all = this.#all.filter((other) => other !== stream)
+    if (stream.clients.size === 0) this.#all.delete(stream)
   }
 
   /** The socket is full: the client continues in its own stream. */
@@ -92,7 +95,7 @@ export class Streams implements SessionListener {
    * delivery stream, and the clients that lag behind it.
    */
   spreadOf(taken: MessageKinds): { position: LogIndex; behind: ClientId[] } {
-    const streams = this.#all.filter((stream) => stream.taken === taken)
+    const streams = [...this.#all].filter((stream) => stream.taken === taken)
     let [position, most] = [0, 0]
     for (const { cursor, clients } of streams)
       if (clients.size > most || (clients.size === most && cursor > position))
@@ -252,30 +255,31 @@ export class Streams implements SessionListener {
 
   /**
    * Merges delivery streams that have the same settings and log position. Those behind the start of the log (`base`)
-   * stay separate.
+   * stay separate. So do subscribers of topics that are far behind `applied`: a lone one skips through the topic index,
+   * whereas a shared stream reads the whole log.
    */
-  unite(base: LogIndex): void {
-    if (this.#all.length < 2) return
+  unite(base: LogIndex, applied: LogIndex): void {
+    if (this.#all.size < 2) return
     const shared = new Map<string, Stream>()
-    this.#all = this.#all.filter((stream) => {
-      if (this.isStuck(stream) || stream.had !== undefined || stream.skippedRanges.length > 0) return true
+    for (const stream of this.#all) {
+      if (this.isStuck(stream) || stream.had !== undefined || stream.skippedRanges.length > 0) continue
       if (
         stream.durableBacklog !== undefined ||
         stream.isListDue ||
         stream.cursor < base ||
+        (stream.taken === 'topics' && stream.cursor < applied - farEntries) ||
         (stream.presenceAfter ?? 0) > stream.cursor
       )
-        return true
+        continue
       const { format, taken, isWindowed, presenceAfter, cursor } = stream
       const key = `${format} ${taken} ${isWindowed} ${presenceAfter !== undefined} ${cursor}`
       const first = shared.get(key)
-      if (first === undefined) {
-        shared.set(key, stream)
-        return true
+      if (first === undefined) shared.set(key, stream)
+      else {
+        this.#moveAll(stream, first)
+        this.#all.delete(stream)
       }
-      this.#moveAll(stream, first)
-      return false
-    })
+    }
   }
 
   /** Discards write times beyond a truncation. */
@@ -310,7 +314,7 @@ export class Streams implements SessionListener {
   }
 
   #add(stream: Stream): void {
-    this.#all.push(stream)
+    this.#all.add(stream)
     for (const client of stream.clients) this.#byClient.set(client, stream)
   }
 }

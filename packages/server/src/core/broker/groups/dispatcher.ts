@@ -19,6 +19,10 @@ const lingerMs = 10_000
 const sweepEveryMs = 30_000
 /** How often a group whose jobs have left the log is checked for losses while no member takes them. */
 const lossesEveryMs = 1_000
+/** With many such groups, the checks are spaced by this much per group, so that they take about 1% of the time. */
+const lossesMsPerGroup = 40
+/** The cost of visiting a group, and of one that opens readers of the history. */
+const [visitUs, historyVisitUs] = [20, 400]
 /**
  * How long an absent member keeps its jobs, as a fraction of `movedWithinMs`, the time that a redirected client has to
  * reconnect.
@@ -45,7 +49,10 @@ const leasedJobBytes = heapCosts.groupLease + heapCosts.groupJob
 export class Dispatcher {
   readonly #settledAhead: SettledAhead
   readonly #deadlines: LogDeadlines
+  /** The groups to visit, in order, and those of them that are due for a sweep or for a check of their losses. */
   readonly #changed = new Set<string>()
+  readonly #toSweep = new Set<string>()
+  readonly #toCheck = new Set<string>()
   /** When each group must be dispatched again even if it has not changed. */
   readonly #timers = new Map<string, number>()
   readonly #lateDeadLetters: LateDeadLetters
@@ -79,18 +86,19 @@ export class Dispatcher {
 
   /** Call after each turn's entries have been applied. */
   flush(): void {
-    const { groups, time, log, permissions } = this.needs
+    const { groups, time, log, permissions, turnBudget } = this.needs
     if (groups.all.size + this.#timers.size + this.#changed.size === 0 || !this.#isReady) return
     const isSweep = time.nowMs >= this.#sweepMs
     if (isSweep) this.#sweepMs = time.nowMs + sweepEveryMs
+    if (isSweep) for (const id of groups.all.keys()) this.#toSweep.add(id)
     if (isSweep || this.#term !== log.lastEpoch || this.#rules !== permissions.now)
       for (const id of groups.all.keys()) this.#changed.add(id)
     if (this.#term !== log.lastEpoch) [this.#absentMs, this.#recorded] = [new WeakMap(), new WeakMap()]
     this.#lateDeadLetters.purge()
-    const checksLosses = time.nowMs >= this.#lossesMs
-    if (checksLosses) {
-      this.#lossesMs = time.nowMs + lossesEveryMs
-      for (const { id, row } of groups.all.values()) if (this.#mayHaveLosses(row)) this.#changed.add(id)
+    if (time.nowMs >= this.#lossesMs) {
+      for (const { id, row } of groups.all.values()) if (this.#mayHaveLosses(row)) this.#toCheck.add(id)
+      for (const id of this.#toCheck) this.#changed.add(id)
+      this.#lossesMs = time.nowMs + Math.max(lossesEveryMs, this.#toCheck.size * lossesMsPerGroup)
     }
     this.#term = log.lastEpoch
     this.#rules = permissions.now
@@ -106,10 +114,13 @@ export class Dispatcher {
     for (const id of this.#changed) {
       this.#timers.delete(id)
       const group = groups.all.get(id)
-      if (group !== undefined) this.#dispatch(group, isSweep, checksLosses)
+      const [sweeps, checksLosses] = [this.#toSweep.delete(id), this.#toCheck.delete(id)]
+      if (group !== undefined) this.#dispatch(group, sweeps, checksLosses)
+      this.#changed.delete(id)
+      turnBudget.spend(group !== undefined && this.#mayHaveLosses(group.row) ? historyVisitUs : visitUs)
+      if (turnBudget.isSpent) break
     }
-    this.#changed.clear()
-    this.#dueMs = Math.min(...this.#timers.values())
+    this.#dueMs = this.#changed.size > 0 ? time.nowMs : Math.min(...this.#timers.values())
   }
 
   nextDeadlineMs(): number | undefined {

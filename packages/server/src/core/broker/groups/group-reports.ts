@@ -1,11 +1,19 @@
 /** Reports on consumer groups for operators, metrics and returning MQTT sessions. */
 import type { GroupReport } from '@jwp/protocol'
+import type { Steps } from '../../base/turn-budget.js'
 import type { Group } from './group-rows.js'
+import type { JobTally } from './groups.js'
+import { countJobs, type JobRange } from './job-counts.js'
 import { deadLettersOf, lossesAhead, openJobs } from './jobs-reader.js'
 import type { GroupParts } from './parts.js'
 import { isShared } from '../mqtt-sessions/rows.js'
 
+/** The cost of looking up a group's losses. */
+const lossesUs = 200
+
 export class GroupReports {
+  #counting: Steps<unknown> | undefined
+
   constructor(private readonly needs: GroupParts) {}
 
   /**
@@ -13,15 +21,31 @@ export class GroupReports {
    * history.
    */
   tick(): void {
-    const { groups, log } = this.needs
-    for (const group of groups.uncounted)
-      if (groups.all.get(group.id) === group && group.row.cursor >= log.base) this.#unassigned(group)
-    groups.uncounted.clear()
+    const { groups, log, turnBudget } = this.needs
+    while (this.#counting !== undefined || groups.uncounted.size > 0) {
+      if (this.#counting === undefined) {
+        const due = [...groups.uncounted].filter(
+          (group) => this.#exists(group) && group.row.cursor >= log.base,
+        )
+        groups.uncounted.clear()
+        this.#counting = this.#unassigned(new Map(due.map((group) => [group, 0])))
+      }
+      if (turnBudget.run(this.#counting).done !== true) return
+      this.#counting = undefined
+    }
   }
 
-  all(): GroupReport[] {
-    return [...this.needs.groups.all.values()]
-      .map((group) => this.#of(group))
+  *all(): Steps<GroupReport[]> {
+    const lost = new Map<Group, number>()
+    for (const group of [...this.needs.groups.all.values()]) {
+      if (this.#exists(group)) lost.set(group, this.#missedAhead(group))
+      yield lossesUs
+    }
+    const revived = yield* this.#revived([...lost.keys()])
+    const unassigned = yield* this.#unassigned(lost)
+    return [...unassigned]
+      .filter(([group]) => this.#exists(group))
+      .map(([group, jobs]) => reportOf(group, jobs + (revived.get(group)?.count ?? 0), lost.get(group)!))
       .sort((a, b) => (`${a.name} ${a.filter}` < `${b.name} ${b.filter}` ? -1 : 1))
   }
 
@@ -47,19 +71,8 @@ export class GroupReports {
     return isKnown ? false : undefined
   }
 
-  #of(group: Group): GroupReport {
-    const { name, filter, lifetime, deadLetters } = group.row
-    const lost = this.#missedAhead(group)
-    const missed = group.row.missed + lost
-    const members = [...group.members].map(([key, { username, home, capacity }]) => ({
-      username,
-      server: home.replace(/#[^#]*$/, ''),
-      concurrency: capacity,
-      inFlight: group.jobsOf(key),
-    }))
-    const lag = this.#unassigned(group, lost) + this.#revived(group) + group.jobsOf(undefined)
-    const inFlight = members.reduce((sum, member) => sum + member.inFlight, 0)
-    return { name, filter, isDurable: lifetime === 'durable', members, lag, inFlight, deadLetters, missed }
+  #exists(group: Group): boolean {
+    return this.needs.groups.all.get(group.id) === group
   }
 
   /** The number of lost jobs ahead of the cursor. They are added to `missed` only when the cursor passes them. */
@@ -73,37 +86,83 @@ export class GroupReports {
     return lost ?? 0
   }
 
-  /** The dead letters that wait to run again. */
-  #revived({ row }: Group): number {
-    const { deadCursor = 0, deadUpTo = 0 } = row
-    const countAfter = (index: number): number =>
-      openJobs(this.needs, deadLettersOf(row), index, Infinity).count().count
-    return deadCursor < deadUpTo ? countAfter(deadCursor) - countAfter(deadUpTo) : 0
+  /** Counts the dead letters that wait to run again. */
+  *#revived(groups: readonly Group[]): Steps<Map<Group, JobRange>> {
+    const ranges = new Map<Group, JobRange>()
+    for (const group of groups.filter((each) => this.#exists(each))) {
+      const { deadCursor: after = 0, deadUpTo: upTo = 0 } = group.row
+      if (after < upTo) ranges.set(group, { filter: deadLettersOf(group.row).filter, after, upTo, count: 0 })
+    }
+    yield* countJobs(this.needs, [...ranges.values()])
+    return ranges
   }
 
   /**
-   * The number of jobs after the cursor. They are counted once from the indexes, and the projection then keeps the
-   * count current.
-   * @param lost an upper bound of the jobs that no server has
+   * The number of jobs after each group's cursor. They are counted once from the indexes, and the projection then keeps
+   * the count current.
+   * @param lostBy for each group, an upper bound of the jobs that no server has
    */
-  #unassigned(group: Group, lost = 0): number {
-    const { groups, openReader, log, remoteReads } = this.needs
-    const { filter, cursor, lifetime } = group.row
-    const counted = groups.unassigned.get(group) ?? -1
+  *#unassigned(lostBy: ReadonlyMap<Group, number>): Steps<Map<Group, number>> {
+    const { groups, log, commit, losses, remoteReads } = this.needs
+    const hadHoles = losses.holes.length > 0
+    const counts = new Map<Group, number>()
+    const begun: { group: Group; tally: JobTally; changeBefore: number; range: JobRange }[] = []
+    for (const [group, lost] of lostBy) {
+      if (!this.#exists(group)) continue
+      const tally = groups.unassigned.get(group) ?? { change: 0 }
+      groups.unassigned.set(group, tally)
+      const counted = this.#countedOf(group, tally)
+      const range = { filter: group.row.filter, after: group.row.cursor, upTo: commit.applied, count: 0 }
+      if (counted !== undefined && lost === 0) counts.set(group, counted)
+      else begun.push({ group, tally, changeBefore: tally.change, range })
+    }
+    yield* countJobs(
+      this.needs,
+      begun.map(({ range }) => range),
+    )
+    for (const { group, tally, changeBefore, range } of begun) {
+      if (!this.#exists(group)) continue
+      const [lost, counted] = [lostBy.get(group)!, this.#countedOf(group, tally)]
+      const count = Math.max(0, range.count + tally.change - changeBefore)
+      // `count` comes from this server's history, and omits jobs that were evicted here but that other servers still
+      // have. The incrementally updated `counted` includes them.
+      if (counted !== undefined) {
+        counts.set(group, lost === 0 ? counted : Math.max(count, counted - lost))
+        continue
+      }
+      const isInLog = range.after >= log.base
+      const lacking =
+        !isInLog && remoteReads.isPossible(true)
+          ? openJobs(this.needs, group.row, range.after, log.base, 'none').lostIn(range.after, log.base)
+          : 0
+      const isFinal = isInLog || (!hadHoles && losses.holes.length === 0)
+      if (isFinal && lacking === 0) tally.initial = range.count - changeBefore
+      counts.set(group, count + Math.max(0, lacking - lost))
+      if (!isInLog) yield lossesUs
+    }
+    return counts
+  }
+
+  /** Undefined if the jobs must be counted. */
+  #countedOf({ row }: Group, { initial, change }: JobTally): number | undefined {
     // Recount a shared subscription whose cursor is older than the log, because the history drops its QoS 0 messages
     // without recording a loss.
-    const isCounted = counted >= 0 && (lifetime !== 'shared' || cursor >= log.base)
-    if (isCounted && lost === 0) return counted
-    const reader = openReader({ filters: [filter], broadcasts: false, start: cursor, end: Infinity })
-    const { count, isFinal } = reader.count()
-    // `count` comes from this server's history, and omits jobs that were evicted here but that other servers still
-    // have. The incrementally updated `counted` includes them.
-    if (isCounted) return Math.max(count, counted - lost)
-    const mayLack = cursor < log.base && remoteReads.isPossible(true)
-    const lacking = mayLack
-      ? openJobs(this.needs, group.row, cursor, log.base, 'none').lostIn(cursor, log.base)
-      : 0
-    if (isFinal && lacking === 0) groups.unassigned.set(group, count)
-    return count + Math.max(0, lacking - lost)
+    if (initial === undefined || (row.lifetime === 'shared' && row.cursor < this.needs.log.base))
+      return undefined
+    return initial + change < 0 ? undefined : initial + change
   }
+}
+
+function reportOf(group: Group, waiting: number, lost: number): GroupReport {
+  const { name, filter, lifetime, deadLetters } = group.row
+  const missed = group.row.missed + lost
+  const members = [...group.members].map(([key, { username, home, capacity }]) => ({
+    username,
+    server: home.replace(/#[^#]*$/, ''),
+    concurrency: capacity,
+    inFlight: group.jobsOf(key),
+  }))
+  const lag = waiting + group.jobsOf(undefined)
+  const inFlight = members.reduce((sum, member) => sum + member.inFlight, 0)
+  return { name, filter, isDurable: lifetime === 'durable', members, lag, inFlight, deadLetters, missed }
 }

@@ -60,9 +60,16 @@ const sharedBackoffMs = 50
  */
 const deniedBackoffMs = 1_000
 
+/** Counting takes several turns, so the jobs that come and go meanwhile are tracked from its start. */
+export interface JobTally {
+  /** The number of jobs when the tally began. Undefined until they are counted. */
+  initial?: number
+  change: number
+}
+
 export class Groups extends GroupRows {
-  /** The number of jobs after each group's cursor, where `GroupReports` has counted them. */
-  readonly unassigned = new WeakMap<Group, number>()
+  /** The jobs after each group's cursor, once `GroupReports` has begun to count them. */
+  readonly unassigned = new WeakMap<Group, JobTally>()
   /** The groups whose unassigned jobs `GroupReports` has yet to count. */
   readonly uncounted = new Set<Group>()
   /** A running total of the bytes copied so that changes to job leases can be undone after a log truncation. */
@@ -269,7 +276,7 @@ export class Groups extends GroupRows {
       maxAttempts: join.maxAttempts ?? (getsDefaults ? consumeLimits.maxAttempts.default : row.maxAttempts),
       backoffMs: join.backoffMs ?? (getsDefaults ? consumeLimits.backoffMs.default : row.backoffMs),
     })
-    if (!this.unassigned.has(this.all.get(id)!)) this.uncounted.add(this.all.get(id)!)
+    if (this.unassigned.get(this.all.get(id)!)?.initial === undefined) this.uncounted.add(this.all.get(id)!)
     const home = entry.publisher
     const member = memberKey(home, join.member)
     this.set(index, id, ['m', member], { home, username, rules, capacity, consumer, generation })
@@ -404,8 +411,8 @@ export class Groups extends GroupRows {
   }
 
   #count(group: Group, more: number): void {
-    const counted = this.unassigned.get(group)
-    if (counted !== undefined) this.unassigned.set(group, counted + more)
+    const tally = this.unassigned.get(group)
+    if (tally !== undefined) tally.change += more
   }
 
   #forgetCounts(): void {

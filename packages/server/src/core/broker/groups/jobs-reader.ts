@@ -58,6 +58,7 @@ export function nextJobs(needs: GroupParts, { id, row }: Group, limit: number, i
       else jobs.push({ index: index + k, topic })
     }
   }
+  needs.turnBudget.spendBytes(searchBytes - budget.bytes)
   const to = reader.position
   return { jobs, skipped, from, to, hasMore: to < end, missed: isRevived ? 0 : reader.takeGap() }
 }

@@ -1,16 +1,8 @@
 /**
  * An operator's query may visit every client or topic, so it runs in small steps between turns. It changes nothing, and
- * must cope with whatever has changed after each `yield`.
+ * must cope with whatever has changed after each `yield`. The shell times the steps, so `Steps` are a job too.
  */
-export type Job<Result> = Generator<void, Result, void>
-
-/** Runs a job without a pause. */
-export function finish<Result>(job: Job<Result>): Result {
-  for (;;) {
-    const step = job.next()
-    if (step.done === true) return step.value
-  }
-}
+export type Job<Result> = Generator<unknown, Result, void>
 
 /**
  * The most messages and history rows that one query may read, enough for a log of the default size. Beyond that the

@@ -23,7 +23,7 @@ export interface SlowReader {
 /** Lists the slow subscribers, furthest behind first. A client that appears in only one sample may just be busy. */
 function* slowReaders(needs: QueryParts): Job<SlowReader[]> {
   const { streams, sessions, outbox } = needs
-  const stuck = streams.all.flatMap((stream) => (streams.isStuck(stream) ? [...stream.clients] : []))
+  const stuck = [...streams.all].flatMap((stream) => (streams.isStuck(stream) ? [...stream.clients] : []))
   const clients = [...new Set([...stuck, ...(outbox.adapter?.backlogged() ?? [])])].flatMap(
     (id) => sessions.get(id) ?? [],
   )

@@ -1,5 +1,5 @@
 /** The operator's queries about clients and topics, as jobs for the shell to run. */
-import type { LogIndex } from '@jwp/protocol'
+import type { GroupReport, LogIndex } from '@jwp/protocol'
 import type {
   ClientSort,
   ClientSummary,
@@ -67,6 +67,10 @@ export class Queries {
 
   load(after: LogIndex): Job<LoadReport> {
     return loadReportOf(this.needs, after)
+  }
+
+  groups(): Job<GroupReport[]> {
+    return this.needs.groupReports.all()
   }
 
   subscriberLag(): Job<SubscriberLag> {

@@ -8,7 +8,8 @@ import {
 } from '../accounts/external-user.js'
 import { summariesOf } from '../monitoring/clients/client-list.js'
 import { connectedClient, nameOfServer, storedRecipient } from '../monitoring/clients/known-clients.js'
-import { finish, type Job } from '../monitoring/job.js'
+import { finish } from '../../base/turn-budget.js'
+import type { Job } from '../monitoring/job.js'
 import type { QueryParts } from '../monitoring/parts.js'
 
 export interface UserSession {

@@ -51,8 +51,8 @@ export interface RoomMembersNeeds extends DeliveryParts {
   readonly memberRows: MemberRows
 }
 
-/** The most members to reconcile per turn, to keep turns short. */
-const maxPerTurn = 4_096
+/** The cost of reconciling a member, and the number that a turn reconciles even if its budget is spent. */
+const [memberUs, leastPerTurn] = [20, 64]
 const nothing = new Uint8Array(0)
 
 export class RoomMembers implements SessionListener, TreeListener {
@@ -154,14 +154,15 @@ export class RoomMembers implements SessionListener, TreeListener {
 
   /** Call before the turn's entries are ordered or forwarded. */
   flush(): void {
-    const { ownEntries, permissions } = this.needs
+    const { ownEntries, permissions, turnBudget } = this.needs
     if (this.#isTableStale) return this.gracePeriods.flush()
     if (this.#hasNewRules) for (const topic of this.#members.keys()) this.#toCompare.add(topic)
     this.#rules = permissions.now
     const sent: string[] = []
-    let left = maxPerTurn
+    let count = 0
     for (const topic of this.#toCompare) {
-      if (left-- === 0) break
+      if (++count > leastPerTurn && turnBudget.isSpent) break
+      turnBudget.spend(memberUs)
       this.#toCompare.delete(topic)
       if (this.#inFlight.has(topic) || !this.#reconcile(topic)) continue
       this.#inFlight.add(topic)

@@ -14,7 +14,7 @@ export function* subscribersOf(needs: QueryParts, topics: readonly string[]): Jo
   for (const topic of topics) {
     const sets =
       topic === broadcastFilter
-        ? streams.all.flatMap(({ taken, clients }) => (taken === 'topics' ? [] : [clients]))
+        ? [...streams.all].flatMap(({ taken, clients }) => (taken === 'topics' ? [] : [clients]))
         : topicReaders.of(topic)
     if (sets.length < 2 && !permissions.now.restricts('subscribe') && !needs.ownRules.exist)
       counts.push(sets[0]?.size ?? 0)
