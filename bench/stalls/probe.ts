@@ -17,6 +17,10 @@ export interface ProbeReport {
   readonly profile?: { readonly longest: string; readonly total: string }
 }
 
+/** Functions that most calls pass through, and that a profile leaves out. */
+const plumbing =
+  /^(|_|process\w+|listOnTimeout|runMicrotasks|emit|due|end|handle|execute|#(callOrWait|onTimer|endTurn|run\w*|carryTraffic))$/
+
 const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n)
 let [longestMs, totalMs, fromUs, toUs] = [0, 0, 0, 0]
 let session: Session | undefined
@@ -82,19 +86,14 @@ function topOf(
     return count
   }
   const all = sum(nodes[0]!.id)
-  const below = (id: number): string => {
-    const branches = (byId.get(id)!.children ?? [])
+  const below = (id: number): string[] =>
+    (byId.get(id)!.children ?? [])
       .filter((child) => counts.get(child)! > all / 10)
-      .map((child) => {
-        const name = byId.get(child)!.callFrame.functionName || '_'
-        const isAll = counts.get(child)! > 0.9 * counts.get(id)!
-        return `${name}${isAll ? '' : ` ${Math.round((100 * counts.get(child)!) / all)}%`}${below(child)}`
+      .flatMap((child) => {
+        const [name, rest] = [byId.get(child)!.callFrame.functionName, below(child)]
+        if (plumbing.test(name) && rest.length > 0) return rest
+        const own = `${name} ${Math.round((100 * counts.get(child)!) / all)}%`
+        return rest.length === 0 ? own : `${own} > ${rest.length === 1 ? rest[0] : `[${rest.join(' | ')}]`}`
       })
-    return branches.length === 0
-      ? ''
-      : branches.length === 1
-        ? ` > ${branches[0]}`
-        : ` > [${branches.join(' | ')}]`
-  }
-  return below(nodes[0]!.id).slice(3)
+  return below(nodes[0]!.id).join(' | ')
 }

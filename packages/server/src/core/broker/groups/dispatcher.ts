@@ -19,10 +19,10 @@ const lingerMs = 10_000
 const sweepEveryMs = 30_000
 /** How often a group whose jobs have left the log is checked for losses while no member takes them. */
 const lossesEveryMs = 1_000
-/** With many such groups, the checks are spaced by this much per group, so that they take about 1% of the time. */
+/** With many such groups, the checks are spaced by this much per group, so that they take about 2% of the time. */
 const lossesMsPerGroup = 40
 /** The cost of visiting a group, and of one that opens readers of the history. */
-const [visitUs, historyVisitUs] = [20, 400]
+const [visitUs, historyVisitUs] = [20, 800]
 /**
  * How long an absent member keeps its jobs, as a fraction of `movedWithinMs`, the time that a redirected client has to
  * reconnect.
