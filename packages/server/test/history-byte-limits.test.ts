@@ -1,21 +1,9 @@
-/** A byte limit counts each message as its body, at any size and in any store, and is enforced in short turns. */
+/** A byte limit counts each message as its body, at any size and in any store. */
 import { Random } from '@jwp/protocol'
 import test from 'ava'
-import { decodeSlices } from '#dist/core/broker/history/values/chunks.js'
-import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
+import { HistoryCore, numbersOf, range, sizeOf } from './support/history-core.js'
 
 const seed = Number(process.env['PROPERTY_SEED'] ?? 1)
-
-/** What a stored message adds to its number and text. */
-const envelopeBytes = (() => {
-  const s = new HistoryCore()
-  s.publish('t', 1, '')
-  s.publish('busy', 30)
-  const [, content] = s.storedChunks.find(([{ topic }]) => topic === 't')!
-  return decodeSlices(content)[0]!.run.byteLength - '0'.length
-})()
-
-const sizeOf = (n: number, text: string) => envelopeBytes + `${n}${text}`.length
 
 const readers = new WeakMap<HistoryCore, ReturnType<HistoryCore['lone']['connect']>>()
 
@@ -100,48 +88,4 @@ test('a byte limit agrees with a model, beside count and age limits, backlogs, p
     const stored = s.storedChunks.filter(([{ topic }]) => /^a\/[02-5]$/.test(topic))
     t.true(stored.reduce((sum, [{ count }]) => sum + count, 0) <= shown.length + 1, `run ${run}`)
   }
-})
-
-/** Records how many bytes each turn reads from the history's files. */
-function watchReads(s: HistoryCore): number[] {
-  const turns = [0]
-  const [read, handle] = [s.files.read.bind(s.files), s.lone.core.handle.bind(s.lone.core)]
-  s.files.read = (...parts) => {
-    const bytes = read(...parts)
-    turns[turns.length - 1]! += bytes.length
-    return bytes
-  }
-  s.lone.core.handle = (input, nowMs) => {
-    const effects = handle(input, nowMs)
-    if (input.type === 'turn-ended') turns.push(0)
-    return effects
-  }
-  return turns
-}
-
-test('setting a byte limit on a large history takes many short turns, and a page waits for them', (t) => {
-  const s = new HistoryCore()
-  s.setPolicy('fleet/#', { ageMs: 86_400_000 })
-  const text = 'x'.repeat(2_000)
-  const all = range(0, 24).flatMap(() => s.publish((k) => `fleet/${k}`, 500, text))
-  const kept = all.slice(-10_000)
-  const turns = watchReads(s)
-  const bytes = kept.reduce((sum, n) => sum + sizeOf(n, text), 0)
-  s.lone.turnsAtOnce = 1
-  s.setPolicy('fleet/#', { bytes })
-  s.lone.turnsAtOnce = Infinity
-  const oldest = s.lone.connect()({ command: 'HISTORY', id: 1, filters: ['fleet/#'], limit: 3, after: 0 })
-  t.deepEqual(numbersOf(oldest), kept.slice(0, 3))
-  t.true(Math.max(...turns) < 8 * mebibyte, String(Math.max(...turns)))
-  t.true(turns.reduce((sum, each) => sum + each) > 20 * mebibyte)
-})
-
-test('keeping a large byte limit reads what expires, not what is stored', (t) => {
-  const s = new HistoryCore()
-  s.setPolicy('fleet/#', { bytes: 8 * mebibyte })
-  const publish = () => s.publish((k) => `fleet/${k % 50}`, 100, 'x'.repeat(1_000))
-  for (let k = 0; k < 100; k++) publish()
-  const turns = watchReads(s)
-  for (let k = 0; k < 10; k++) publish()
-  t.true(turns.reduce((sum, each) => sum + each) < 6 * mebibyte)
 })

@@ -1,5 +1,5 @@
 /** The topic tree against a plain map. */
-import { filterMatches } from '@jwp/protocol'
+import { filterMatches, filtersOverlap } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
 import { TopicTree } from '#dist/core/broker/common/topic-tree.js'
@@ -52,6 +52,19 @@ test('a tree of filters finds those that match a topic, after any changes', (t) 
       t.deepEqual(
         tree.matchedBy(asked).sort(),
         names.filter((name) => filterMatches(name, asked)),
+      )
+    }),
+    { seed: 1, numRuns: 2_000 },
+  )
+})
+
+test('a tree of filters finds those that overlap a filter, after any changes', (t) => {
+  fc.assert(
+    fc.property(changesOf(filter), filter, (changes, asked) => {
+      const { tree, names } = filled(changes)
+      t.deepEqual(
+        tree.overlapping(asked).sort(),
+        names.filter((name) => filtersOverlap(asked, name)),
       )
     }),
     { seed: 1, numRuns: 2_000 },

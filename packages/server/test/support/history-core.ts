@@ -12,6 +12,7 @@ import {
   type StoredState,
 } from '@jwp/server/core'
 import { ChunkImport, ClosedHistory, inBatches, MemoryFiles } from '@jwp/server/core/internal'
+import { decodeSlices } from '#dist/core/broker/history/values/chunks.js'
 import { aboutBackupOf, backupBytes, openBackup } from '#dist/shell/backup/backup-file.js'
 import { redactedHistory, type BackupPart } from '#dist/shell/backup/history-section.js'
 import { LoneCore } from './lone-core.js'
@@ -294,4 +295,18 @@ export class HistoryCore {
     client.send(connectPacket({ clientId, cleanStart, sessionExpirySeconds, receiveMaximum: 1_024 }))
     return client.send
   }
+}
+
+let envelopeBytes: number | undefined
+
+/** The size of the body of a message that `publish` has sent. */
+export function sizeOf(n: number, text: string): number {
+  if (envelopeBytes === undefined) {
+    const s = new HistoryCore()
+    s.publish('t', 1, '')
+    s.publish('busy', 30)
+    const [, content] = s.storedChunks.find(([{ topic }]) => topic === 't')!
+    envelopeBytes = decodeSlices(content)[0]!.run.byteLength - '0'.length
+  }
+  return envelopeBytes + `${n}${text}`.length
 }

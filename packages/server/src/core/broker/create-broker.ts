@@ -91,6 +91,7 @@ const timedComponentsOf = (broker: BrokerComponents) => [
   broker.draining,
   broker.provisioning,
   broker.idleEnd,
+  broker.messageCounts,
   broker.historyWriter,
   broker.copier,
   broker.remoteReads,

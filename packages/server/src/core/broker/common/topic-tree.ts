@@ -80,6 +80,37 @@ export class TopicTree<Value> {
     }
   }
 
+  /** In a tree of filters: the values of those that match some topic that this filter matches too. */
+  overlapping(filter: string): Value[] {
+    const keys = filter.split('/')
+    const found: Value[] = []
+    const visit = (node: Node<Value> | undefined, from: number): void => {
+      if (node === undefined) return
+      let k = from
+      for (const level of levelsOf(node)) {
+        if (level === '#') return void found.push(node.value!)
+        if (keys[k] === '#') break
+        if (k === keys.length || (keys[k] !== '+' && level !== '+' && keys[k] !== level)) return
+        k++
+      }
+      const [key, { value, next }] = [keys[k], node]
+      if ((key === undefined || key === '#') && value !== undefined) found.push(value)
+      const isRoot = node === this.#root
+      const isHidden = isRoot && isReservedTopic(filter)
+      const rest = isHidden ? undefined : next?.get('#')?.value
+      if (rest !== undefined) found.push(rest)
+      if (key === '+' || key === '#') {
+        for (const [name, below] of next ?? [])
+          if (name !== '#' && !(isRoot && isReservedTopic(name))) visit(below, key === '#' ? k : k + 1)
+      } else if (key !== undefined) {
+        visit(next?.get(key), k + 1)
+        if (!isHidden) visit(next?.get('+'), k + 1)
+      }
+    }
+    visit(this.#root, 0)
+    return found
+  }
+
   /** In a tree of filters: the values of those that match this topic. */
   matchedBy(topic: string): Value[] {
     const found: Value[] = []

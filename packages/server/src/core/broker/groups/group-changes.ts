@@ -3,6 +3,7 @@ import type { Group } from './group-rows.js'
 import { deadLettersOf, openJobs } from './jobs-reader.js'
 import type { Operation } from './rows.js'
 import type { GroupParts } from './parts.js'
+import type { CountedRange } from '../history/scanning/message-counts.js'
 import type { OperatorAction } from '../common/entry-summary.js'
 import { levelFive } from '../common/level-five.js'
 
@@ -26,25 +27,31 @@ export class GroupChanges {
 
   /** Requeues the dead letters that no earlier call has requeued. The answer reports their number. */
   retry(request: number, name: string, by?: string): void {
-    const { ownEntries, outbox, levelGate, log, remoteReads } = this.needs
+    const { outbox, levelGate, commit, messageCounts } = this.needs
     this.#withGroups(request, name, 'retried', (named) => {
       const info = levelGate.open(levelFive)
       if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
       const after = Math.max(...named.map(({ row }) => row.deadUpTo ?? 0))
-      const reader = openJobs(this.needs, deadLettersOf({ name }), after, Infinity)
-      const kept = reader.count().count
-      // Another server may still have dead letters that this server has evicted.
-      const elsewhere = remoteReads.isPossible(true) ? reader.lostIn(after, log.base) : 0
-      const total = named.reduce((sum, { row }) => sum + row.deadLetters, 0)
-      const count = Math.max(kept, Math.min(total, kept + elsewhere))
-      this.#audit(by, `groups retry ${name}`)
-      const operations = named
-        .filter(({ row }) => row.maxAttempts > 0)
-        .map(({ id }): Operation => ({ does: 'revive', group: id }))
-      ownEntries.publishJson('group', operations, (index) =>
-        outbox.push({ type: 'answer-operator', request, index, count: operations.length === 0 ? 0 : count }),
-      )
+      const dead = { filter: deadLettersOf({ name }).filter, after, upTo: commit.applied, count: 0 }
+      messageCounts.add([dead], () => this.#revive(request, name, named, dead, by))
     })
+  }
+
+  #revive(request: number, name: string, named: readonly Group[], dead: CountedRange, by?: string): void {
+    const { ownEntries, outbox, log, remoteReads } = this.needs
+    const { after, count: kept } = dead
+    const reader = openJobs(this.needs, deadLettersOf({ name }), after, Infinity)
+    // Another server may still have dead letters that this server has evicted.
+    const elsewhere = remoteReads.isPossible(true) ? reader.lostIn(after, log.base) : 0
+    const total = named.reduce((sum, { row }) => sum + row.deadLetters, 0)
+    const count = Math.max(kept, Math.min(total, kept + elsewhere))
+    this.#audit(by, `groups retry ${name}`)
+    const operations = named
+      .filter(({ row }) => row.maxAttempts > 0)
+      .map(({ id }): Operation => ({ does: 'revive', group: id }))
+    ownEntries.publishJson('group', operations, (index) =>
+      outbox.push({ type: 'answer-operator', request, index, count: operations.length === 0 ? 0 : count }),
+    )
   }
 
   #audit(by: string | undefined, says: string): void {

@@ -3,7 +3,7 @@ import type { GroupReport } from '@jwp/protocol'
 import type { Steps } from '../../base/turn-budget.js'
 import type { Group } from './group-rows.js'
 import type { JobTally } from './groups.js'
-import { countJobs, type JobRange } from './job-counts.js'
+import { countMessages, type CountedRange } from '../history/scanning/message-counts.js'
 import { deadLettersOf, lossesAhead, openJobs } from './jobs-reader.js'
 import type { GroupParts } from './parts.js'
 import { isShared } from '../mqtt-sessions/rows.js'
@@ -87,13 +87,13 @@ export class GroupReports {
   }
 
   /** Counts the dead letters that wait to run again. */
-  *#revived(groups: readonly Group[]): Steps<Map<Group, JobRange>> {
-    const ranges = new Map<Group, JobRange>()
+  *#revived(groups: readonly Group[]): Steps<Map<Group, CountedRange>> {
+    const ranges = new Map<Group, CountedRange>()
     for (const group of groups.filter((each) => this.#exists(each))) {
       const { deadCursor: after = 0, deadUpTo: upTo = 0 } = group.row
       if (after < upTo) ranges.set(group, { filter: deadLettersOf(group.row).filter, after, upTo, count: 0 })
     }
-    yield* countJobs(this.needs, [...ranges.values()])
+    yield* countMessages(this.needs, [...ranges.values()])
     return ranges
   }
 
@@ -106,7 +106,7 @@ export class GroupReports {
     const { groups, log, commit, losses, remoteReads } = this.needs
     const hadHoles = losses.holes.length > 0
     const counts = new Map<Group, number>()
-    const begun: { group: Group; tally: JobTally; changeBefore: number; range: JobRange }[] = []
+    const begun: { group: Group; tally: JobTally; changeBefore: number; range: CountedRange }[] = []
     for (const [group, lost] of lostBy) {
       if (!this.#exists(group)) continue
       const tally = groups.unassigned.get(group) ?? { change: 0 }
@@ -116,7 +116,7 @@ export class GroupReports {
       if (counted !== undefined && lost === 0) counts.set(group, counted)
       else begun.push({ group, tally, changeBefore: tally.change, range })
     }
-    yield* countJobs(
+    yield* countMessages(
       this.needs,
       begun.map(({ range }) => range),
     )

@@ -6,6 +6,7 @@ import { RemoteReads } from './copying/remote-reads.js'
 import { Sources } from './copying/sources.js'
 import { Copier } from './copying/copier.js'
 import { History } from './scanning/history.js'
+import { MessageCounts } from './scanning/message-counts.js'
 import { LogTopics } from './storage/log-topics.js'
 import { DroppedPublishers } from './gaps/dropped-publishers.js'
 import { Losses } from './gaps/losses.js'
@@ -39,11 +40,22 @@ export function createHistory(needs: Needs) {
   const base = { ...needs, storedHistory, logTopics }
   const losses: Losses = new Losses({ ...base, expected: () => copier.expected })
   const history = new History(base)
-  const historyWriter = new HistoryWriter({ ...base, losses, history })
+  const messageCounts = new MessageCounts({ ...base, history })
+  const historyWriter = new HistoryWriter({ ...base, losses, history, messageCounts })
   const absent = new AbsentServers(base)
   const sources = new Sources({ ...base, onRead: (link, request) => remoteReads.serve(link, request) })
   const remoteReads: RemoteReads = new RemoteReads({ ...base, history, losses, sources, absent })
   const copier = new Copier({ ...base, historyWriter, history, losses, sources, absent, remoteReads })
   const droppedPublishers = new DroppedPublishers(base)
-  return { storedHistory, logTopics, losses, droppedPublishers, historyWriter, copier, history, remoteReads }
+  return {
+    storedHistory,
+    logTopics,
+    losses,
+    droppedPublishers,
+    historyWriter,
+    copier,
+    history,
+    remoteReads,
+    messageCounts,
+  }
 }

@@ -5,7 +5,9 @@
 import { filterCovers, filtersOverlap, isDeadLetterTopic, type LogIndex } from '@jwp/protocol'
 import type { LossCause } from '../common/loss-ledger.js'
 import { durableCursors } from '../durable/rows.js'
+import type { Purges } from '../retention/purges.js'
 import type { HistoryParts } from './parts.js'
+import type { CountedRange } from './scanning/message-counts.js'
 import type { RulesNeeds } from './storage/parts.js'
 
 type Cursor = readonly [filter: string, after: LogIndex, ...unknown[]]
@@ -17,11 +19,13 @@ type Cursor = readonly [filter: string, after: LogIndex, ...unknown[]]
 const maxCounted = 16
 
 export class DroppedBacklogs {
-  constructor(private readonly needs: HistoryParts & RulesNeeds) {}
+  constructor(
+    private readonly needs: HistoryParts & RulesNeeds & { readonly purges: Pick<Purges, 'frozen'> },
+  ) {}
 
   /** Counts the backlogs of subscriptions that end because their subscriber has been offline for `--backlog-age`. */
   expire(cursors: Iterable<Cursor>): void {
-    for (const cursor of cursors) this.#record('backlog-age', [cursor])
+    for (const [filter, after] of cursors) this.#record('backlog-age', [filter], after)
   }
 
   /**
@@ -36,15 +40,26 @@ export class DroppedBacklogs {
     for (const [, row] of presence.rows())
       if (row.connections.length === 0) cursors.push(...durableCursors(row))
     const hit = cursors.filter(([filter]) => filtersOverlap(filter, purged))
+    if (hit.length === 0) return
     const isNarrower = hit.length <= maxCounted && hit.every(([filter]) => filterCovers(purged, filter))
-    this.#record('purge', isNarrower ? hit : hit.map(([, after]) => [purged, after]))
+    const own = isNarrower ? [...new Set(hit.map(([filter]) => filter))] : []
+    const isApart = own.every((filter, k) => own.slice(0, k).every((other) => !filtersOverlap(filter, other)))
+    const after = hit.reduce((lowest, [, cursor]) => Math.min(lowest, cursor), Infinity)
+    this.#record('purge', isNarrower && isApart ? own : [purged], after, this.needs.purges.frozen())
   }
 
-  #record(cause: LossCause, cursors: readonly Cursor[]): void {
-    const filters = [...new Set(cursors.map(([filter]) => filter))]
-    if (filters.length === 0) return
-    const start = cursors.reduce((lowest, [, after]) => Math.min(lowest, after), Infinity)
-    const { count } = this.needs.openReader({ filters, broadcasts: false, start, end: Infinity }).count()
-    this.needs.lossLedger.record({ kind: 'pending', cause, count, name: filters[0] })
+  /** @param filters must not overlap */
+  #record(
+    cause: LossCause,
+    filters: readonly string[],
+    after: LogIndex,
+    purges?: CountedRange['purges'],
+  ): void {
+    const { commit, messageCounts, lossLedger } = this.needs
+    const ranges = filters.map((filter) => ({ filter, after, upTo: commit.applied, purges, count: 0 }))
+    messageCounts.add(ranges, () => {
+      const count = ranges.reduce((sum, range) => sum + range.count, 0)
+      lossLedger.record({ kind: 'pending', cause, count, name: filters[0] })
+    })
   }
 }

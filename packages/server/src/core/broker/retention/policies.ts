@@ -112,6 +112,12 @@ export class Policies extends KeyedTable<StoredPolicy> {
     return (held ?? logged).all
   }
 
+  /** Those of `all` that share a topic with this filter. */
+  overlapping(filter: string): readonly RetentionPolicy[] {
+    const { logged, held } = this.#current()
+    return (held ?? logged).overlapping(filter)
+  }
+
   /** Messages with a timestamp up to the result are purged; 0: none. */
   purgedUpTo(topic: string | undefined): Timestamp {
     return this.needs.purges.upTo(topic)

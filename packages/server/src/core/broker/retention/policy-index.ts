@@ -31,6 +31,14 @@ export class PolicyIndex<Policy extends { readonly filter: string } = RetentionP
       if (each.rank > (best?.rank ?? '') && (!isOpen || filterCovers(each.policy.filter, name))) best = each
     return best?.policy
   }
+
+  /** The policies that share a topic with this filter, sorted by filter. */
+  overlapping(filter: string): Policy[] {
+    return this.#tree
+      .overlapping(filter)
+      .map(({ policy }) => policy)
+      .sort((a, b) => (a.filter < b.filter ? -1 : 1))
+  }
 }
 
 /** Resolves concurrent changes: each limit takes the most generous value, and a removal loses. */

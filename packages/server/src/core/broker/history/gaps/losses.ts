@@ -1,7 +1,6 @@
 /** Works out which messages are missing from this server's history, so that readers can report incomplete results. */
 import {
   broadcastFilter,
-  filtersOverlap,
   isDeadLetterTopic,
   isExactFilter,
   type LogIndex,
@@ -21,7 +20,7 @@ export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
     StoredHistory,
     'ages' | 'coverage' | 'damage' | 'forgotten' | 'skips' | 'topics' | 'untracked'
   >
-  readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>
+  readonly policies: Pick<Policies, 'all' | 'covering' | 'of' | 'overlapping'>
   /** Given the history's missing ranges, returns all ranges that are expected to be copied from other servers. */
   readonly expected: (holes: readonly Range[]) => readonly Range[]
 }
@@ -220,7 +219,7 @@ export class Losses {
     const { policies } = this.needs
     if (filter === undefined || isExactFilter(filter))
       return this.#expiredUpTo(policies.of(filter)?.ageMs, filter)
-    const others = policies.all().filter((policy) => filtersOverlap(filter, policy.filter))
+    const others = policies.overlapping(filter)
     return Math.min(
       ...[policies.covering(filter), ...others].map((policy) => this.#expiredUpTo(policy?.ageMs, filter)),
     )

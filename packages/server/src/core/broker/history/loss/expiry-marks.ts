@@ -6,7 +6,7 @@
  * When too many topics lose messages to record each, every durable filter gets its own position, so that losses in
  * unrelated topics do not count for it. For all other filters, `LostTopics` narrows the losses by topic name.
  */
-import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
+import type { LogIndex, Timestamp } from '@jwp/protocol'
 import type { Policies } from '../../retention/policies.js'
 import { TopicTree } from '../../common/topic-tree.js'
 import {
@@ -56,6 +56,9 @@ const earlier = (a: Position, b: Position): Position => ({
 
 export class ExpiryMarks {
   readonly #positions = new Map<string, Position>()
+  /** The first `#indexed` keys of `#positions`. */
+  readonly #policyTree = new TopicTree<string>()
+  #indexed = 0
   /**
    * By durable filter, the position up to which its messages may be gone. An entry can safely be dropped, since the
    * coarser per-policy `#positions` include the same losses.
@@ -167,9 +170,12 @@ export class ExpiryMarks {
   #byPolicies(filter: string | undefined): Position {
     const policy = filter === undefined ? this.policies.of(undefined) : this.policies.covering(filter)
     let position = this.#get(policy?.filter ?? byDefault)
-    for (const [other, its] of this.#positions)
-      if (filter !== undefined && other !== byDefault && filtersOverlap(filter, other))
-        position = later(position, its)
+    if (filter === undefined) return position
+    // Positions are never deleted, so the size tells whether there are new ones.
+    if (this.#indexed !== this.#positions.size)
+      for (const other of this.#positions.keys()) if (other !== byDefault) this.#policyTree.set(other, other)
+    this.#indexed = this.#positions.size
+    for (const other of this.#policyTree.overlapping(filter)) position = later(position, this.#get(other))
     return position
   }
 

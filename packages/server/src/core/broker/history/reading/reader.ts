@@ -146,6 +146,8 @@ export class Reader {
   #isBackward: boolean
   readonly #isByTime: boolean
   readonly #floors: PolicyFloors | undefined
+  /** The cost of working out retention limits, until it is charged to a step's budget. */
+  #owedBytes = 0
   #section: Section | undefined
   #stepStart: ReadPosition
   /** The losses up to `#counted` that `takeGap` has yet to report. */
@@ -167,7 +169,10 @@ export class Reader {
     this.#request = request
     this.#isBackward = request.isBackward ?? false
     this.#isByTime = request.isByTime ?? false
-    this.#floors = (request.policiesUpTo ?? 0) > 0 ? needs.history.policyFloors() : undefined
+    this.#floors =
+      (request.policiesUpTo ?? 0) > 0
+        ? needs.history.policyFloors(() => (this.#owedBytes += stepBytes))
+        : undefined
     this.position = this.#stepStart = this.#counted = request.start
   }
 
@@ -224,7 +229,9 @@ export class Reader {
         : isBackward && run
           ? lastOf(found)
           : found.index
-      budget.bytes -= run === undefined || isByTime ? stepBytes * stepsOf(found) : lookBytes
+      budget.bytes -=
+        this.#owedBytes + (run === undefined || isByTime ? stepBytes * stepsOf(found) : lookBytes)
+      this.#owedBytes = 0
       if (run === undefined) section.head = undefined
       if (run === undefined && found.costUs !== undefined) this.#chargeTurn(found.costUs, budget)
       // Reading never pauses between equal timestamps, which the two sides of a partition may have issued.
@@ -326,16 +333,6 @@ export class Reader {
     const { filters, reliableOnly = false } = this.#request
     const wanted = reliableOnly ? this.#selectionOf({ filters, broadcasts: false, reliableOnly }) : selection
     return (losses.after(index - 1, wanted, true)[0]?.[0] ?? index) >= index
-  }
-
-  /**
-   * Counts the messages after the reader's position from the indexes. The count is not final while part of the history
-   * is missing.
-   */
-  count(): { count: number; isFinal: boolean } {
-    const { history, log, losses } = this.needs
-    const isFinal = this.position >= log.base || losses.holes.length === 0
-    return { count: history.countAfter(this.position, this.#select()), isFinal }
   }
 
   /** Moves a new forward reader to an index that precedes all messages from the request's `since` on. */

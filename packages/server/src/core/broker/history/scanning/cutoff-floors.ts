@@ -4,7 +4,6 @@
  */
 import {
   filterCovers,
-  filtersOverlap,
   isDeadLetterTopic,
   maxBatchBytes,
   maxPositionTerms,
@@ -43,13 +42,8 @@ export class CutoffFloors {
     // The change may free space under another policy's byte limit, so that its expired messages would fit again. Record
     // what has expired under such policies too.
     const relieved = policies
-      .all()
-      .filter(
-        (other) =>
-          other.bytes < Infinity &&
-          filtersOverlap(filter, other.filter) &&
-          !filterCovers(filter, other.filter),
-      )
+      .overlapping(filter)
+      .filter((other) => other.bytes < Infinity && !filterCovers(filter, other.filter))
     let bytes = 0
     const cutoffs = [...(change === 'policy' ? [filter] : []), ...relieved.map((other) => other.filter)]
       .map((scope) => this.#cutoffOf(scope, index))
@@ -108,10 +102,7 @@ export class CutoffFloors {
       scope,
       index,
       timestamp,
-      policies: policies
-        .all()
-        .filter(({ filter }) => filtersOverlap(scope, filter))
-        .map(expiredBy),
+      policies: policies.overlapping(scope).map(expiredBy),
       upTo: policies.covering(scope) === undefined ? Math.min(byDefault, timestamp) : 0,
     }
   }

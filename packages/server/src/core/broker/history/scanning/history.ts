@@ -86,8 +86,9 @@ export class History {
    * Returns a lookup of the timestamp up to which retention hides a topic's messages. Each answer is frozen at first
    * use, so that a message that expires during a read is either delivered or reported as missed, never silently
    * skipped.
+   * @param onCount is called whenever an answer needs a topic's messages to be counted
    */
-  policyFloors(): PolicyFloors {
+  policyFloors(onCount?: () => void): PolicyFloors {
     const { storedHistory, options, policies } = this.needs
     const expired = storedHistory.ages.olderThan(options.limits.retentionMs)
     const known = new Map<string, Timestamp>()
@@ -99,6 +100,7 @@ export class History {
         return enough
       const cutoff = this.cutoffFloors.of(topic)
       if (policy === undefined && !isDeadLetterTopic(topic) && cutoff === 0) return expired
+      if (cutoff > 0 || (policy?.messages ?? Infinity) < Infinity) onCount?.()
       const floor = Math.max(
         cutoff,
         this.beyondAgeOrCount(topic),
@@ -230,15 +232,6 @@ export class History {
     } catch (error) {
       if (!(error instanceof ScanInterrupted)) throw error
     }
-  }
-
-  /** The number of selected messages after this index. It reads only indexes. */
-  countAfter(afterIndex: LogIndex, selection: Selection): number {
-    const { storedHistory, log, logTopics } = this.needs
-    let count = logTopics.countAfter(afterIndex, selection)
-    for (const row of afterIndex < log.base ? storedHistory.topics.matching(selection) : [])
-      count += this.storedTotals(row, [afterIndex, log.base], selection).count
-    return count
   }
 
   /** Totals one topic's selected messages in the history, within this range of the log. */

@@ -53,7 +53,10 @@ export class Scrubber {
   #check(id: number, from: number, maxBytes: number): [bytes: number, next?: number] {
     const segment = this.segments.byId.get(id)
     if (segment === undefined) return [0]
-    if (from === 0 && segment.openIndex === undefined) segment.lookUp((index) => [...index.all()])
+    if (from === 0 && segment.openIndex === undefined)
+      segment.lookUp((index) => {
+        for (const rows = index.all()[Symbol.iterator](); rows.next().done !== true;);
+      })
     let bytes = 0
     for (const page of segment.livePages([from, segment.count])) {
       if (bytes >= maxBytes) return [bytes, page.ordinal]

@@ -354,21 +354,6 @@ export class LogTopics implements LogProjection {
     return { left, upTo: 0 }
   }
 
-  /** The number of selected messages after this index. */
-  countAfter(index: LogIndex, selection: Query['selection']): number {
-    let sum = 0
-    const first = firstWhere(
-      this.#pages,
-      ({ indexes, counts, topics: { length } }) => indexes[length - 1]! + counts[length - 1]! - 1 > index,
-    )
-    for (const { topics, start, indexes, timestamps, counts } of this.#pages.slice(first))
-      for (let k = start; k < topics.length; k++) {
-        const hidden = selection.floorOf(topics[k]!.topic) + 1 - timestamps[k]!
-        sum += Math.max(0, counts[k]! - Math.max(0, hidden, index + 1 - indexes[k]!))
-      }
-    return sum
-  }
-
   *scan(query: Query): Generator<Found> {
     const { selection, isBackward, afterIndex, beforeIndex, afterTimestamp, beforeTimestamp } = query
     const pages = this.#pages

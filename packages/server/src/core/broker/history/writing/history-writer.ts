@@ -11,6 +11,7 @@ import { Eviction } from '../eviction/eviction.js'
 import { Expiry, type ExpiryNeeds } from '../eviction/expiry.js'
 import type { Losses } from '../gaps/losses.js'
 import { skippedTopicsAt } from '../loss/skipped-topics.js'
+import type { MessageCounts } from '../scanning/message-counts.js'
 import { StoreFiles } from '../storage/store-files.js'
 import { PendingFilters } from '../eviction/pending-filters.js'
 import { PendingSessions } from '../eviction/pending-sessions.js'
@@ -38,6 +39,7 @@ const storeIdleAgesAfterMs = 55_000
 
 export interface HistoryWriterNeeds extends ExpiryNeeds {
   readonly losses: Pick<Losses, 'ofPending' | 'unfilled'>
+  readonly messageCounts: Pick<MessageCounts, 'holdsExpiry'>
 }
 
 export class HistoryWriter implements LogProjection {
@@ -243,7 +245,8 @@ export class HistoryWriter implements LogProjection {
   }
 
   #expire(): void {
-    const { time, policies } = this.needs
+    const { time, policies, messageCounts } = this.needs
+    if (messageCounts.holdsExpiry) return
     if (this.#enforcing !== policies.version) this.#expiry.restart()
     this.#enforcing = policies.version
     this.#eviction.recount()
