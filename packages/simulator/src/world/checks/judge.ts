@@ -331,7 +331,7 @@ export class Judge {
     this.#acknowledgedPositions.judge(log)
     this.#traced.judge(log)
     this.#holders.judge(log)
-    const rules = new RoomRules(log)
+    const rules = new RoomRules(log, this.#shadow.accessChanges)
     this.#readingRights.judge(log, world.roomClients, rules)
     this.#past.judge(log, world.roomClients, rules)
     new EventStreams(this.#run, this.#missed).judge(log, rules)

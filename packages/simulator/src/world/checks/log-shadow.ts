@@ -61,6 +61,8 @@ export class LogShadow implements Observer {
   readonly loggedAgain = new Set<string>()
   /** The policy changes and purges of all terms, including those that a merge has skipped or that died with a log. */
   readonly policyChanges: ShadowEntry[] = []
+  /** The ACL changes of all terms, each with its index. */
+  readonly accessChanges: (readonly [number, ShadowEntry])[] = []
   /**
    * Entries that were lost in a merge without being reported. The losing side had already dropped them from its log and
    * forgotten their publisher, so it could not list them in a `skip` entry.
@@ -201,6 +203,7 @@ export class LogShadow implements Observer {
     if (known === undefined && (entry.kind === 'policy' || entry.kind === 'purge'))
       this.policyChanges.push(entry)
     if (known === undefined) {
+      if (entry.kind === 'access' || entry.kind === 'rule') this.accessChanges.push([index, entry])
       this.#written.set(place, entry)
       this.onNewEntry?.(key)
     } else if (known.key !== key || known.timestamp !== timestamp || known.topic !== entry.topic) {

@@ -119,6 +119,8 @@ export class PastDelivery extends StreamChecker {
       const passed = index <= late.since.index && late.asked === 1 ? 0 : reader.orderedWhenPassing(index)
       const verdict = rules.verdictWithin(topic!, from, Math.max(passed, mayBeReplayed ? replayedBefore : 0))
       wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index
+      if (!had.has(key) && passed > 0 && rules.wasDeniedApart(index, reader.orderedWhenFirstPassing(index)))
+        return false
       return verdict === 'changed' ? had.has(key) : verdict === 'allowed'
     }
     const origin = this.run.forks.at(late.since)

@@ -38,7 +38,9 @@ export class ReadingRightsChecker extends StreamChecker {
       const { topic, key } = log.entries[index - 1]!
       if (!isRoom(topic) || !counter.checksUnless(excuses.of(key, index))) continue
       const isWithheld =
-        !had.has(key) && rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed'
+        !had.has(key) &&
+        (rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed' ||
+          rules.wasDeniedApart(index, reader.orderedWhenFirstPassing(index)))
       const expected = rules.forbiddenAt.has(index) || isWithheld ? 0 : 1
       if (expected === 0) this.forbidden++
       else this.allowed++

@@ -1,5 +1,5 @@
 /** A reference model of the ACLs on `room/` topics, derived from the log alone, without the servers' ACL table. */
-import type { ShadowLog } from './log-shadow.js'
+import type { LogShadow, ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
 
 interface Change {
@@ -19,7 +19,13 @@ export class RoomRules {
   /** For each ACL change, oldest first: its index, and all changes up to it. */
   readonly #stages: { readonly index: number; readonly changes: readonly Change[] }[] = []
 
-  constructor({ entries }: ShadowLog) {
+  readonly #entries: ShadowLog['entries']
+  /** The ACL changes at positions that a merge has abandoned. */
+  readonly #abandoned: LogShadow['accessChanges']
+
+  constructor({ entries }: ShadowLog, everLogged: LogShadow['accessChanges'] = []) {
+    this.#entries = entries
+    this.#abandoned = everLogged.filter(([index, { epoch }]) => entries[index - 1]?.epoch !== epoch)
     let changes: readonly Change[] = []
     for (const [k, { kind, topic, publisher, n, body }] of entries.entries()) {
       if (kind === 'access' || kind === 'rule') {
@@ -43,6 +49,16 @@ export class RoomRules {
       ({ index, changes }) => index > from && index <= to && isForbidden(topic, changes) !== first,
     )
     return hasChanged ? 'changed' : first ? 'forbidden' : 'allowed'
+  }
+
+  /** Whether the term of the message at `from` denied its topic by the index `to`, on a branch that was abandoned. */
+  wasDeniedApart(from: number, to: number): boolean {
+    const { topic, epoch } = this.#entries[from - 1]!
+    return this.#abandoned.some(([index, entry]) => {
+      if (entry.epoch !== epoch || index <= from || index > to) return false
+      const said = jsonOf(entry.body) as Change & { readonly may: string }
+      return said.may === 'subscribe' && isForbidden(topic!, [{ ...said, knows: [] }])
+    })
   }
 
   /** Whether the ACLs at this index deny the topic, for both new and replayed messages. */

@@ -73,6 +73,8 @@ export class RoomClient {
   #position: LogIndex = 0
   /** Each position that the client has reached, ascending, with the end of the longest log at that moment. */
   readonly #progress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
+  /** The same for the first time that it reached each, which a truncation does not undo. */
+  readonly #firstProgress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
   #sent = 0
   #settled = 0
   /** The number of messages that were refused, but that an earlier server may have published. */
@@ -111,6 +113,10 @@ export class RoomClient {
   /** An upper bound on every server's applied index at the time when the client had received the log up to `index`. */
   orderedWhenPassing(index: LogIndex): LogIndex {
     return this.#progress.find(([position]) => position >= index)?.[1] ?? Infinity
+  }
+
+  orderedWhenFirstPassing(index: LogIndex): LogIndex {
+    return this.#firstProgress.find(([position]) => position >= index)?.[1] ?? Infinity
   }
 
   stopPublishing(): void {
@@ -241,6 +247,8 @@ export class RoomClient {
     while (this.#position < (this.#progress.at(-1)?.[0] ?? 0)) this.#progress.pop()
     if (this.#position > (this.#progress.at(-1)?.[0] ?? 0))
       this.#progress.push([this.#position, this.options.lastOrdered()])
+    if (this.#position > (this.#firstProgress.at(-1)?.[0] ?? 0))
+      this.#firstProgress.push([this.#position, this.options.lastOrdered()])
     this.late.hear(command)
     this.#shell.handle({ type: 'command', value: command })
     if (command.command === 'LOGIN_SUCCESS' && this.session === undefined) this.#openInbox(command.publisher!)
