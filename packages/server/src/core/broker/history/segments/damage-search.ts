@@ -6,7 +6,7 @@ import type { Posting, StoredRecord, Window } from './record.js'
 import { willBeCopied } from './repair.js'
 import type { Damaged, Segment } from './segment.js'
 import { indexedIn, type Segments } from './segments.js'
-import { addLive, startOf, stretchOf, type Stretch } from './series.js'
+import { addLive, startOf, type Stretch } from './series.js'
 
 type Ordinals = readonly [from: number, to: number]
 
@@ -68,7 +68,12 @@ export function reportDamage(
   for (const [topic, record] of indexedIn(segment, 0, segment.count))
     for (let k = 0; k < record.count; k++)
       if (fresh.has(record.ordinal + k))
-        messages.push({ ...stretchOf(record, k, k + 1), topic, ordinal: record.ordinal + k })
+        messages.push({
+          topic,
+          ordinal: record.ordinal + k,
+          index: record.index + k,
+          timestamp: record.timestamp + k,
+        })
   for (let at = 0; at < segment.count; at++) if (fresh.has(at)) segment.damaged.add(at, at + 1)
   segments.warnOfDamage(segment.name, willBeCopied)
   for (const extent of segments.extents.in(segment.id)) {
@@ -79,7 +84,7 @@ export function reportDamage(
   }
 }
 
-type Message = Stretch & { readonly topic: string; readonly ordinal: number }
+type Message = Pick<Posting, 'index' | 'ordinal' | 'timestamp'> & { readonly topic: string }
 
 /** Joins damaged messages that have no intact one between them. */
 function damageIn({ epoch, from, to, first, last }: Extent, all: readonly Message[], dead: Bits): Damaged[] {
