@@ -14,6 +14,7 @@ export const stallsUsage = `npm run bench -- stalls [PATTERN…] [options]      
     --after LIST   what precedes each row (default: ${everyDisturbance.join(',')})
     --keep FOLDER  keep the filled data there, and reuse it in later runs, one at a time
     --profile      show where the longest turn and its server spent their time; this slows them down
+    --no-restore   do not restore the data after a row that deletes some: faster, but later rows find less
     --list         only list the rows
 `
 
@@ -28,6 +29,7 @@ export async function runStalls(args: string[]): Promise<number> {
       skip: { type: 'string', multiple: true, default: [] },
       keep: { type: 'string' },
       profile: { type: 'boolean', default: false },
+      'no-restore': { type: 'boolean', default: false },
       list: { type: 'boolean', default: false },
     },
   })
@@ -60,13 +62,13 @@ export async function runStalls(args: string[]): Promise<number> {
     ),
   )
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
-  const benches = sizes.map((size) => new Bench(size, values.keep))
+  const benches = sizes.map((size) => new Bench(size, { ...values, restore: !values['no-restore'] }))
   let broken = 0
   try {
     for (const bench of benches) await bench.fill()
     for (const { row, after } of cases) {
       const results: Result[] = []
-      for (const bench of benches) results.push(await bench.measure(row, after, values.profile))
+      for (const bench of benches) results.push(await bench.measure(row, after))
       if (!print(row, after, results)) broken++
     }
   } finally {
@@ -82,8 +84,10 @@ const lineOf = (name: string, after: string, cells: readonly string[]): string =
 /** @returns whether the row has passed */
 function print({ name }: Row, after: Disturbance, results: readonly Result[]): boolean {
   const cells = results.flatMap(({ longestMs, totalMs }) => [longestMs.toFixed(0), totalMs.toFixed(0)])
+  const ownMs = Math.max(...results.map(({ longestOwnMs }) => longestOwnMs))
+  const stall = ownMs > turnLimitMs ? 'STALL' : `FULL GC (other turns: ${ownMs.toFixed(0)})`
   const remarks = [
-    ...(results.some(({ longestMs }) => longestMs > turnLimitMs) ? ['STALL'] : []),
+    ...(results.some(({ longestMs }) => longestMs > turnLimitMs) ? [stall] : []),
     ...new Set(results.flatMap(({ trouble }) => trouble ?? [])),
   ]
   console.log([lineOf(name, after, cells), ...remarks].join('  '))

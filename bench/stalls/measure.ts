@@ -28,16 +28,26 @@ export interface Result extends ProbeReport {
   readonly trouble?: string | undefined
 }
 
+export interface BenchOptions {
+  /** A folder for the filled data, which later runs reuse. */
+  readonly keep?: string | undefined
+  readonly profile: boolean
+  /** Whether the data is restored after a destructive row. */
+  readonly restore: boolean
+}
+
 export class Bench {
   readonly #stage: Stage
   readonly #copy: string
   #fleet: readonly Device[] = []
   #isIntact = false
 
-  /** @param keptIn a folder for the filled data, which later runs reuse */
-  constructor(size: number, keptIn: string | undefined) {
+  constructor(
+    size: number,
+    private readonly options: BenchOptions,
+  ) {
     this.#stage = new Stage(size)
-    this.#copy = join(keptIn ?? this.#stage.servers.folder, `size-${size}`)
+    this.#copy = join(options.keep ?? this.#stage.servers.folder, `size-${size}`)
   }
 
   async fill(): Promise<void> {
@@ -54,7 +64,7 @@ export class Bench {
   }
 
   /** @returns the longest turn of any server, and the CPU time of all */
-  async measure(row: Row, after: Disturbance, isProfiled: boolean): Promise<Result> {
+  async measure(row: Row, after: Disturbance): Promise<Result> {
     const stage = this.#stage
     const { servers } = stage
     await this.#reset()
@@ -62,16 +72,19 @@ export class Bench {
       await row.prepare?.(stage)
       await servers.rest()
       await disturbances[after](stage)
-      await servers.ask(isProfiled ? 'begin-profile' : 'begin')
+      await servers.ask(this.options.profile ? 'begin-profile' : 'begin')
       await row.run(stage)
     }
-    const failure = await withinLimit(act()).catch((error: Error) => `failed: ${error.message}`)
+    const failure = await withinLimit(act()).catch(
+      (error: Error) => `failed: ${error.message.replace(/\s+/g, ' ')}`,
+    )
     const isAtRest = await servers.rest()
-    const reports = (await servers.ask('end')).sort((a, b) => b.longestMs - a.longestMs)
+    const reports = (await servers.ask('end')).sort((a, b) => b.longestOwnMs - a.longestOwnMs)
     stage.closeClients()
-    this.#isIntact = row.isDestructive !== true && failure === undefined && isAtRest
+    this.#isIntact = !this.options.restore || (row.isDestructive !== true && isAtRest)
     return {
       ...reports[0]!,
+      longestMs: Math.max(...reports.map(({ longestMs }) => longestMs)),
       totalMs: reports.reduce((sum, { totalMs }) => sum + totalMs, 0),
       trouble: failure ?? (isAtRest ? undefined : 'the servers did not come to rest'),
     }

@@ -5,6 +5,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { Session, type Profiler } from 'node:inspector/promises'
 import { connect } from 'node:net'
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
 
 export type ProbeRequest = 'begin' | 'begin-profile' | 'read' | 'end'
@@ -13,7 +14,9 @@ export interface ProbeReport {
   /** The main thread's CPU time since `begin`: of the longest turn, and of all turns. */
   readonly longestMs: number
   readonly totalMs: number
-  /** After `begin-profile` and `end`: the functions that took most of the longest turn, and of all turns. */
+  /** The longest turn without a full garbage collection. */
+  readonly longestOwnMs: number
+  /** After `begin-profile` and `end`: the functions that took most of that turn, and of all turns. */
   readonly profile?: { readonly longest: string; readonly total: string }
 }
 
@@ -21,8 +24,16 @@ export interface ProbeReport {
 const plumbing =
   /^(|_|process\w+|listOnTimeout|runMicrotasks|emit|due|end|handle|execute|#(callOrWait|onTimer|endTurn|run\w*|carryTraffic))$/
 
-const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n)
-let [longestMs, totalMs, fromUs, toUs] = [0, 0, 0, 0]
+/** Its times are those of `performance.now()`. */
+interface Turn {
+  readonly cpuMs: number
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+let turns: Turn[] = []
+let collectionsMs: number[] = []
+let totalMs = 0
 let session: Session | undefined
 let isConnected = false
 
@@ -30,12 +41,17 @@ let isConnected = false
 subscribe('jwp:turn', (turn) => {
   const { cpuMs, busyMs } = turn as { cpuMs: number; busyMs: number }
   totalMs += cpuMs
-  if (cpuMs > longestMs) [longestMs, fromUs, toUs] = [cpuMs, nowUs() - 1_000 * busyMs, nowUs()]
+  if (cpuMs >= 1) turns.push({ cpuMs, fromMs: performance.now() - busyMs, toMs: performance.now() })
   if (!isConnected) void serve()
 })
 
 async function serve(): Promise<void> {
   isConnected = true
+  new PerformanceObserver((list) => {
+    for (const entry of list.getEntries())
+      if ((entry as { detail?: { kind: number } }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR)
+        collectionsMs.push(entry.startTime + entry.duration / 2)
+  }).observe({ entryTypes: ['gc'] })
   const port = Number(new URL(import.meta.url).searchParams.get('port'))
   const socket = connect({ port, host: '127.0.0.1', noDelay: true }).unref()
   socket.on('error', () => undefined).write(`${process.pid}\n`)
@@ -44,9 +60,13 @@ async function serve(): Promise<void> {
 }
 
 async function answer(request: ProbeRequest): Promise<ProbeReport> {
-  const report: ProbeReport = { longestMs, totalMs }
+  const own = longestOf(
+    turns.filter(({ fromMs, toMs }) => !collectionsMs.some((ms) => fromMs <= ms && ms <= toMs)),
+  )
+  const report: ProbeReport = { longestMs: longestOf(turns).cpuMs, longestOwnMs: own.cpuMs, totalMs }
   if (request === 'end' && session !== undefined) {
-    const [from, to] = [fromUs, toUs]
+    const originUs = Number(process.hrtime.bigint() / 1_000n) - 1_000 * performance.now()
+    const [from, to] = [originUs + 1_000 * own.fromMs, originUs + 1_000 * own.toMs]
     const { profile } = await session.post('Profiler.stop')
     session.disconnect()
     session = undefined
@@ -61,10 +81,13 @@ async function answer(request: ProbeRequest): Promise<ProbeReport> {
   if (request.startsWith('begin')) {
     // Let the turn that started the profiler end.
     await new Promise((resolve) => setTimeout(resolve, 5))
-    ;[longestMs, totalMs] = [0, 0]
+    ;[turns, collectionsMs, totalMs] = [[], [], 0]
   }
   return report
 }
+
+const longestOf = (some: readonly Turn[]): Turn =>
+  some.reduce((a, b) => (b.cpuMs > a.cpuMs ? b : a), { cpuMs: 0, fromMs: 0, toMs: 0 })
 
 /** The branches of the call tree that have a tenth of the samples in this time, with their percentages. */
 function topOf(

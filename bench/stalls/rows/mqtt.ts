@@ -49,9 +49,10 @@ export const mqttRows: readonly Row[] = [
   ),
   row('SUBSCRIBE: a wildcard that matches nothing', (client) => client.subscribe(['+/none'])),
   row('SUBSCRIBE: $SYS/#', async (client) => (await client.subscribe(['$SYS/#'])).receive(1)),
-  row('SUBSCRIBE: a shared subscription with a long backlog', async (client) =>
-    (await client.subscribe(['$share/long-2/jobs/2/#'])).receive(100),
-  ),
+  row('SUBSCRIBE: 100 jobs of a long backlog', async (client) => {
+    await (await client.subscribe(['$share/long-2/jobs/2/#'])).receive(100)
+    await client.disconnect()
+  }),
   {
     name: 'MQTT SUBSCRIBE: 500 devices, to one retained image of 1 MB',
     run: (stage) =>
