@@ -52,7 +52,9 @@ async function serve(): Promise<void> {
       if ((entry as { detail?: { kind: number } }).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR)
         collectionsMs.push(entry.startTime + entry.duration / 2)
   }).observe({ entryTypes: ['gc'] })
-  const port = Number(new URL(import.meta.url).searchParams.get('port'))
+  const { searchParams } = new URL(import.meta.url)
+  const port = Number(searchParams.get('port'))
+  if (searchParams.get('phase') === 'begin-profile') await startProfile()
   const socket = connect({ port, host: '127.0.0.1', noDelay: true }).unref()
   socket.on('error', () => undefined).write(`${process.pid}\n`)
   for await (const request of createInterface(socket))
@@ -72,18 +74,20 @@ async function answer(request: ProbeRequest): Promise<ProbeReport> {
     session = undefined
     return { ...report, profile: { longest: topOf(profile, from, to), total: topOf(profile, 0, Infinity) } }
   }
-  if (request === 'begin-profile') {
-    session = new Session()
-    session.connect()
-    await session.post('Profiler.enable')
-    await session.post('Profiler.start')
-  }
+  if (request === 'begin-profile') await startProfile()
   if (request.startsWith('begin')) {
     // Let the turn that started the profiler end.
     await new Promise((resolve) => setTimeout(resolve, 5))
     ;[turns, collectionsMs, totalMs] = [[], [], 0]
   }
   return report
+}
+
+async function startProfile(): Promise<void> {
+  session = new Session()
+  session.connect()
+  await session.post('Profiler.enable')
+  await session.post('Profiler.start')
 }
 
 const longestOf = (some: readonly Turn[]): Turn =>

@@ -21,6 +21,8 @@ export class Servers {
   rootPort = 0
   /** The ports of the three servers, a fourth that may join, and the clock. */
   #ports: readonly number[] = []
+  /** Told to the probe of a server that starts during a row. */
+  #phase: ProbeRequest = 'end'
   readonly #processes = new PeerProcesses('stalls', [])
   readonly #data = join(this.#processes.folder, 'data')
   readonly #running = new Map<number, PeerProcess>()
@@ -115,6 +117,7 @@ export class Servers {
 
   /** The reports of the servers that run. */
   async ask(request: ProbeRequest): Promise<ProbeReport[]> {
+    if (request !== 'read') this.#phase = request
     const reports = await Promise.all([...this.#probes.values()].map((probe) => probe(request)))
     return reports.filter((report) => report !== undefined)
   }
@@ -160,7 +163,10 @@ export class Servers {
   }
 
   #startServer(port: number, joining: readonly string[]): void {
-    const probe = new URL(`probe.js?port=${(this.#listener.address() as AddressInfo).port}`, import.meta.url)
+    const probe = new URL(
+      `probe.js?port=${(this.#listener.address() as AddressInfo).port}&phase=${this.#phase}`,
+      import.meta.url,
+    )
     this.#spawn(port, [
       ...[
         '--import',

@@ -206,6 +206,7 @@ paths:
           description: OK
           content: { application/json: { schema: { $ref: '#/components/schemas/Groups' } } }
         '403': { $ref: '#/components/responses/Forbidden' }
+        '503': { $ref: '#/components/responses/Unavailable' }
     post:
       summary: Delete the groups of a name, or retry their dead letters
       security: [operatorToken: [], operatorPass: []]
@@ -244,6 +245,7 @@ paths:
           description: OK
           content: { application/json: { schema: { $ref: '#/components/schemas/Sessions' } } }
         '403': { $ref: '#/components/responses/Forbidden' }
+        '503': { $ref: '#/components/responses/Unavailable' }
     post:
       summary: Delete the MQTT sessions that match
       description: Requires `username`, `clientId` or `offline`.

@@ -1,5 +1,6 @@
 /** Unit tests of `Downlink`: sending the log to children in batches, snapshots and truncations. */
 import test from 'ava'
+import { TurnBudget } from '#dist/core/base/turn-budget.js'
 import type { LinkId, LogIndex, SnapshotRows } from '@jwp/protocol'
 import { countOf, LogRun, maxBatchBytes } from '@jwp/protocol'
 import { Downlink } from '#dist/core/replication/log/downlink.js'
@@ -24,6 +25,9 @@ class Fixture extends ComponentFixture {
   receipt: number | undefined
   readonly liveTraffic = { isRecent: true }
   wakes = 0
+  readonly turnBudget = new TurnBudget()
+  /** The steps in which the tables are arranged. */
+  snapshotCostsUs: readonly number[] = []
   readonly downlink: Downlink
 
   constructor(options: FixtureOptions = {}) {
@@ -33,18 +37,19 @@ class Fixture extends ComponentFixture {
         ...{ log: this.log, commit: this.commit, role: this.role, links: this.links, options: this.options },
         ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
         ...{ time: this.time, liveTraffic: this.liveTraffic },
+        turnBudget: this.turnBudget,
         turnChanges: { noteTraffic: () => this.wakes++ },
         inSync: { awaitAck: (link) => this.awaitingAck.push(link) },
         host: {
           tables: {
-            at: () => ({
-              users: [...this.users],
-              presence: { users: [], homes: [] },
-              access: [],
-              retained: [],
-              accounts: [],
-              audit: [],
-            }),
+            at: () => {
+              const tables = { users: [...this.users], access: [], retained: [], accounts: [], audit: [] }
+              const costs = this.snapshotCostsUs
+              return (function* () {
+                yield* costs
+                return { ...tables, presence: { users: [], homes: [] } }
+              })()
+            },
           },
         },
         clusterLevel: this.clusterLevel,
@@ -270,6 +275,24 @@ test('a child that needs dropped entries gets a snapshot, one part per turn, and
     { link: child, log: [3, 4, 0], ack: true },
   ])
   t.false(fixture.downlink.hasMore)
+})
+
+test('a large snapshot is arranged once, over several turns, before anything is sent', (t) => {
+  const fixture = rootWith(2)
+  fixture.log.dropTo(1)
+  fixture.snapshotCostsUs = new Array<number>(50).fill(1_000)
+  const children = ['first', 'second'].map((name) => fixture.join(name, { needsSnapshot: true }))
+  for (let turn = 0; turn < 2; turn++) {
+    t.deepEqual(fixture.flush(), [])
+    t.true(fixture.turnBudget.refill())
+  }
+  t.deepEqual(
+    fixture.flush(),
+    children.flatMap((link) => [
+      { link, type: 'SNAPSHOT' },
+      { link, log: [2, 2, 0], ack: true },
+    ]),
+  )
 })
 
 test('a snapshot holds the tables as of its start, and is shared by children that join together', (t) => {

@@ -2,6 +2,7 @@
 import { asClientId } from '@jwp/protocol'
 import type { ServerEffect, ServerInput } from '@jwp/server/core'
 import test from 'ava'
+import { sortInSteps } from '#dist/core/base/in-steps.js'
 import { finish } from '#dist/core/base/turn-budget.js'
 import { LoneCore } from './support/lone-core.js'
 import type { CoreOptions } from './support/make-core.js'
@@ -167,4 +168,44 @@ test('turn work: a count of jobs is exact although jobs arrive and leave the log
     publish(3_000, (k) => ({ topic: `jobs/${k % 2}/0` }))
   t.true(published > 30_000)
   t.like(finish(lone.core.queries.groups()), [{ lag: published / 2 }, { lag: published / 2 }])
+})
+
+test('turn work: a large lease becomes dead letters over several turns', (t) => {
+  const { lone, turnsOf, publish, say, join } = withGroups(1)
+  say({ ...join(1, 3_000), maxAttempts: 1 })
+  publish(3_000, () => ({ topic: 'jobs/1/x' }))
+  const first = say().find(({ command }) => command === 'JOBS')!['first'] as number
+  const turns = turnsOf(() => say({ command: 'SETTLE', id: 1, failed: range(3_000).map((k) => first + k) }))
+  t.true(most(turns, 'applied') < 1_500, String(most(turns, 'applied')))
+  t.like(lone.core.groups()[1], { deadLetters: 3_000, lag: 0, inFlight: 0 })
+})
+
+test('turn work: a backup arranges its tables in steps, and has them as of its start', (t) => {
+  const { lone, publish } = setUp({ limits: { retentionBytes: 262_144 } })
+  const retain = (round: number): void => {
+    publish(3_000, (k) => ({ topic: `a/${k}`, retain: true, activity: { round } }))
+    lone.pass(2_000)
+  }
+  retain(1)
+  retain(2)
+  const [expected, backup] = [[...lone.core.backup()], lone.core.backup()]
+  let steps = 0
+  for (; backup.preparation.next().done !== true; steps++) if (steps === 2) retain(3)
+  t.true(steps > 3_000 / 512)
+  t.deepEqual([...backup], expected)
+  const rows = expected.flatMap((message) => (message.type === 'LOG' ? [] : message.retained))
+  t.is(new Set(rows.map(({ topic }) => topic)).size, 3_000)
+  t.true(rows.every(({ index }, k) => index <= lone.core.inspect().base && index > (rows[k - 1]?.index ?? 0)))
+})
+
+test('turn work: a sort in steps is stable, and compares a bounded number of items in each', (t) => {
+  const items = range(20_000).map((k) => [(k * 7_919) % 100, k] as const)
+  let comparisons = 0
+  const sorting = sortInSteps(items, ([a], [b]) => (comparisons++, a - b))
+  let step = sorting.next()
+  for (; step.done !== true; step = sorting.next(), comparisons = 0) t.true(comparisons < 16_384)
+  t.deepEqual(
+    step.value,
+    items.toSorted(([a], [b]) => a - b),
+  )
 })

@@ -13,7 +13,7 @@ import {
   type PublisherId,
   type ServerStatus,
 } from '@jwp/protocol'
-import { backupMessages, type BackupMessage } from './replication/backup/backup-messages.js'
+import { backupMessages, type Backup } from './replication/backup/backup-messages.js'
 import { LogUnreadable } from './replication/storage/log-store.js'
 import type { ServerEffect } from './effects.js'
 import { figuresOf, type ServerFigures } from './figures.js'
@@ -33,7 +33,7 @@ import { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
 import { StoreFiles } from './broker/history/storage/store-files.js'
 import type { HistoryContents } from './broker/history/values/chunk-store.js'
 import { valid } from './broker/common/invalid-command.js'
-import { sessionReports, type SessionSelection } from './broker/mqtt-sessions/session-reports.js'
+import type { SessionReports, SessionSelection } from './broker/mqtt-sessions/session-reports.js'
 import { shedBuffers } from './broker/sessions/socket-buffers.js'
 import { usageReports, type UsageReport } from './broker/operators/usage-reports.js'
 import { createLayers, type Layers } from './layers.js'
@@ -131,9 +131,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return usageReports(this.#components.quotas, username)
   }
 
-  /** For `jwp sessions`. */
-  mqttSessions(selection: SessionSelection): ReturnType<typeof sessionReports> {
-    return sessionReports(this.#components.persistent, selection)
+  /** The MQTT sessions, listed without a pause. */
+  mqttSessions(selection: SessionSelection): SessionReports {
+    return finish(this.queries.sessions(selection))
   }
 
   /** The audit trail as of the applied index. */
@@ -201,7 +201,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   }
 
   /** A backup of the current log. Read it to its end, or call `return`. */
-  backup(): IterableIterator<BackupMessage> {
+  backup(): Backup {
     return backupMessages(this.#components, this.inspect().redaction())
   }
 

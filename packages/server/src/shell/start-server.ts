@@ -311,6 +311,8 @@ class ServerShell implements RunningServer {
     this.#reportCertificates(this.#options)
     this.#disk?.start(this.#handle, this.warn)
     this.#driver.handle({ type: 'start' })
+    // Applying the stored log is part of loading it. The server has no link or client yet that would wait for it.
+    this.#driver.meter.skip()
     // The metrics library is slow to load, so load it just after the start rather than on an unauthenticated peer's
     // request.
     setImmediate(() => {

@@ -52,9 +52,14 @@ export class TurnMeter {
   constructor(private readonly clocks: TurnClocks = nodeClocks) {}
 
   start(): void {
+    this.skip()
+    this.#immediate = setImmediate(this.#iterated).unref()
+  }
+
+  /** Leaves out the current turn's time so far. */
+  skip(): void {
     const { clocks } = this
     ;[this.#nowMs, this.#idleMs, this.#cpuMs] = [clocks.nowMs(), clocks.idleMs(), clocks.cpuMs()]
-    this.#immediate = setImmediate(this.#iterated).unref()
   }
 
   stop(): void {

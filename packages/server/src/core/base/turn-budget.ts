@@ -52,7 +52,7 @@ export class TurnBudget {
   }
 
   /** Takes steps while the budget lasts. If the result is not `done`, call again in the next turn. */
-  run<Result>(steps: Steps<Result>): IteratorResult<number, Result> {
+  run<Result>(steps: Iterator<number, Result, void>): IteratorResult<number, Result> {
     for (;;) {
       const step = steps.next()
       if (step.done === true) return step
@@ -69,5 +69,18 @@ export class TurnBudget {
     this.#leftUs = turnUs
     this.#hasDeferred = false
     return hasDeferred
+  }
+}
+
+/** Steps that several callers share. Each may take further ones, and all get the result. */
+export class SharedSteps<Result> implements Iterator<number, Result, void> {
+  #end: IteratorReturnResult<Result> | undefined
+
+  constructor(private readonly steps: Steps<Result>) {}
+
+  next(): IteratorResult<number, Result> {
+    const step = this.#end ?? this.steps.next()
+    if (step.done === true) this.#end = step
+    return step
   }
 }

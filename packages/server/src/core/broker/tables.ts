@@ -1,5 +1,6 @@
 /** Lists the broker's replicated tables that are saved in snapshots, and so survive log compaction. */
 import { MalformedMessage, type EntryRun, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
+import type { Steps } from '../base/turn-budget.js'
 import type { TableChanges, Tables } from '../replication/services.js'
 import { accountsTable } from './accounts/amendments.js'
 import { auditTable } from './accounts/audit-trail.js'
@@ -63,8 +64,13 @@ export class BrokerTables {
     this.#all = projections.map(([name]) => needs[name])
   }
 
-  at(index: LogIndex): Tables {
-    return joinParts(this.#all.map((each) => each.snapshotAt(index)))
+  at(index: LogIndex): Steps<Tables> {
+    const captured = this.#all.map((each) => each.snapshotAt(index))
+    return (function* () {
+      const parts: Partial<Tables>[] = []
+      for (const part of captured) parts.push('next' in part ? yield* part : part)
+      return joinParts(parts)
+    })()
   }
 
   changes(

@@ -15,6 +15,7 @@ import type {
   ServerStatus,
   Timestamp,
 } from '@jwp/protocol'
+import type { Steps } from '../base/turn-budget.js'
 import type { LogFollower } from './log/log-follower.js'
 import type { LogProjection } from './log/log-projection.js'
 import type { TableChanges, Tables } from './storage/store-change.js'
@@ -65,7 +66,8 @@ export interface ReplicationHost {
   }
   /** Access to the broker's replicated tables, for snapshots and log compaction. */
   readonly tables: {
-    at(index: LogIndex): Tables
+    /** The tables as of the call, whenever the steps are taken. */
+    at(index: LogIndex): Steps<Tables>
     /**
      * Returns the table changes to write to disk when the log is compacted: those in `unstored`, plus the effects of
      * the compacted entries `runs`, at indexes (`after`, `upTo`].

@@ -1,6 +1,7 @@
 /** `jwp backup`: a copy of this server's data, streamed as fast as the client reads it. */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { setImmediate } from 'node:timers/promises'
 import { aboutBackupOf, backupBytes } from '../backup/backup-file.js'
 import { redactedHistory } from '../backup/history-section.js'
 import { refuse, type OperatorRoute, type OperatorServer } from './operator-api.js'
@@ -24,7 +25,16 @@ export const backupRoute = ({ core }: OperatorServer): OperatorRoute => ({
       history?.close()
     })
     response.setTimeout(stallLimitMs, () => response.destroy())
+    // Send the headers now, since preparing large tables takes a while.
+    response.flushHeaders()
     // Ignore errors: an interrupted download lacks the final checksum, so the client can tell that it is incomplete.
-    pipeline(Readable.from(backupBytes(about, messages, parts)), response).catch(() => undefined)
+    prepare(messages.preparation)
+      .then(() => pipeline(Readable.from(backupBytes(about, messages, parts)), response))
+      .catch(() => response.destroy())
   },
 })
+
+/** Takes one step per turn. Unlike a query, a backup has no time limit. */
+async function prepare(steps: Iterator<unknown>): Promise<void> {
+  while (steps.next().done !== true) await setImmediate()
+}

@@ -59,15 +59,17 @@ const usageRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
   },
 })
 
-const sessionsRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
+const sessionsRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/sessions',
-  read: (query) => [
+  read: async (query) => [
     200,
-    core().mqttSessions({
-      username: query.get('user') ?? undefined,
-      clientId: query.get('client') ?? undefined,
-      isOffline: query.has('offline'),
-    }),
+    await cluster.run(
+      core().queries.sessions({
+        username: query.get('user') ?? undefined,
+        clientId: query.get('client') ?? undefined,
+        isOffline: query.has('offline'),
+      }),
+    ),
   ],
   change: ({ does, offline = false, by, ...body }) => {
     oneOf(['delete'] as const, does, 'the action')

@@ -13,6 +13,8 @@ import {
   type Platform,
   type TableRecord,
 } from '@jwp/protocol'
+import { mapInSteps, sortInSteps } from '../../base/in-steps.js'
+import { finish, type Steps } from '../../base/turn-budget.js'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import type { DroppedEntries, StoredTable, TableProjection } from './projection.js'
 import { UndoMap } from './undo-map.js'
@@ -33,10 +35,18 @@ export function keyedTable<Row>(name: string, shape: Check<Row>): StoredTable<Ro
 }
 
 /** Sorted, so that equal tables give equal snapshots. */
-function asRecords(name: string, rows: Iterable<readonly [string, unknown]>): Pick<Tables, 'records'> {
-  const records = Array.from(rows, ([key, row]): TableRecord => [name, key, row])
-  return records.length === 0 ? {} : { records: records.sort(([, a], [, b]) => (a < b ? -1 : 1)) }
+function* sortedRecords(
+  name: string,
+  rows: Iterable<readonly [string, unknown]>,
+): Steps<Pick<Tables, 'records'>> {
+  const records = yield* mapInSteps(rows, ([key, row]): TableRecord => [name, key, row])
+  return records.length === 0
+    ? {}
+    : { records: yield* sortInSteps(records, (a, b) => (a[1] < b[1] ? -1 : 1)) }
 }
+
+const asRecords = (name: string, rows: Iterable<readonly [string, unknown]>): Pick<Tables, 'records'> =>
+  finish(sortedRecords(name, rows))
 
 export abstract class KeyedTable<Row> implements TableProjection {
   readonly #map = new UndoMap<string, Row>((key, row, before) => {
@@ -72,8 +82,11 @@ export abstract class KeyedTable<Row> implements TableProjection {
     this.#map.settle(settled)
   }
 
-  snapshotAt(index: LogIndex): Partial<Tables> {
-    return asRecords(this.stored.name, this.#map.at(index))
+  snapshotAt(index: LogIndex): Steps<Partial<Tables>> {
+    const [{ name }, rows] = [this.stored, this.#map.captureAt(index)]
+    return (function* () {
+      return yield* sortedRecords(name, yield* rows)
+    })()
   }
 
   changesFor({ upTo }: DroppedEntries, unstored: Partial<TableChanges>): Partial<TableChanges> {

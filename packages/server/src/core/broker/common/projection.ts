@@ -9,8 +9,10 @@ import type {
   LogRun,
   PolicyRow,
   RegisterBody,
+  TableRecord,
   Tombstone,
 } from '@jwp/protocol'
+import type { Steps } from '../../base/turn-budget.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { TableChanges, Tables } from '../../replication/services.js'
 import type { UnmergedChanges } from './retained-change.js'
@@ -18,8 +20,8 @@ import type { UnmergedChanges } from './retained-change.js'
 type RequiredHooks = Required<Pick<LogProjection, 'apply' | 'truncateTo' | 'settle' | 'restart'>>
 
 export interface TableProjection extends Omit<LogProjection, keyof RequiredHooks>, RequiredHooks {
-  /** This table's part of a snapshot at `index`. */
-  snapshotAt(index: LogIndex): Partial<Tables>
+  /** This table's part of a snapshot at `index`. A large table captures its rows at once, and arranges them in steps. */
+  snapshotAt(index: LogIndex): Partial<Tables> | Steps<Partial<Tables>>
   /**
    * This table's changes to write to disk: those in `unstored`, plus the effects of the entries being dropped from the
    * log.
@@ -73,7 +75,7 @@ export interface StoredTable<Value = unknown> {
 
 /** Joins the projections' parts of a snapshot or change. All of them may contribute to `records`. */
 export function joinParts<Whole extends Pick<Tables, 'records'>>(parts: readonly Partial<Whole>[]): Whole {
-  const records = parts.flatMap((part) => part.records ?? [])
+  const records = new Array<TableRecord>().concat(...parts.map((part) => part.records ?? []))
   return Object.assign({}, ...parts, records.length === 0 ? {} : { records }) as Whole
 }
 

@@ -1,5 +1,7 @@
 /** A map whose changes within the retained log can be undone, and read as of an earlier index. Rows are never mutated. */
 import type { LogIndex } from '@jwp/protocol'
+import { eachInSteps } from '../../base/in-steps.js'
+import { finish, type Steps } from '../../base/turn-budget.js'
 import { firstWhere } from './first-where.js'
 
 interface Step<Key, Row> {
@@ -28,18 +30,15 @@ export class UndoMap<Key, Row> {
     this.#write(key, row, before)
   }
 
-  /** The rows at `index`, or at the start of the retained log if that is later. Copies once, since there may be millions. */
+  /** The rows at `index`, or at the start of the retained log if that is later. */
   at(index: LogIndex): (readonly [Key, Row])[] {
-    const undone = new Map<Key, Row | undefined>()
-    for (const { key, before } of this.#steps.slice(this.#stepsUpTo(index)).reverse()) undone.set(key, before)
-    const rows: (readonly [Key, Row])[] = []
-    for (const pair of this.#rows) {
-      const before = undone.get(pair[0])
-      if (!undone.delete(pair[0])) rows.push(pair)
-      else if (before !== undefined) rows.push([pair[0], before])
-    }
-    for (const [key, row] of undone) if (row !== undefined) rows.push([key, row])
-    return rows
+    return finish(this.captureAt(index))
+  }
+
+  /** As `at`. The call only copies references, and later changes do not affect the steps. */
+  captureAt(index: LogIndex): Steps<(readonly [Key, Row])[]> {
+    const later = this.#steps.slice(this.#stepsUpTo(index))
+    return rowsBefore(later, [...this.#rows.keys()], [...this.#rows.values()])
   }
 
   /**
@@ -78,4 +77,22 @@ export class UndoMap<Key, Row> {
   #stepsUpTo(index: LogIndex): number {
     return firstWhere(this.#steps, (step) => step.index > index)
   }
+}
+
+/** The rows with these changes undone. */
+export function* rowsBefore<Key, Row>(
+  changes: Pick<Step<Key, Row>, 'before' | 'key'>[],
+  keys: readonly Key[],
+  values: readonly Row[],
+): Steps<(readonly [Key, Row])[]> {
+  const undone = new Map<Key, Row | undefined>()
+  yield* eachInSteps(changes.reverse(), ({ key, before }) => undone.set(key, before))
+  const rows: (readonly [Key, Row])[] = []
+  yield* eachInSteps(keys, (key, k) => {
+    const row = undone.has(key) ? undone.get(key) : values[k]
+    undone.delete(key)
+    if (row !== undefined) rows.push([key, row])
+  })
+  yield* eachInSteps(undone, ([key, row]) => row !== undefined && rows.push([key, row]))
+  return rows
 }

@@ -41,6 +41,8 @@ const pollMs = 200
 const maxWaiting = 10_000
 /** The most leases (batches of jobs) whose messages are read again to retry them, per group and turn. */
 const maxRetries = 256
+/** The most jobs of one lease that are retried at once, and the cost of each. */
+const [maxRetriedJobs, retryUs] = [1_024, 15]
 /** Jobs that a group may have in leases whatever its owner's quota, so that it makes progress. */
 const minLeasedJobs = 8
 /** An upper bound of the heap per leased job, reached when a lease has a single job. */
@@ -216,7 +218,10 @@ export class Dispatcher {
       const shares = isMissed
         ? [{ indexes: lease.indexes, end: 'missed' } as const]
         : this.#retry(group, lease, isDead ? undefined : credit).all
-      if (shares.length > 0) this.#log({ does: 'retry', group: id, term: this.#term!, lease: key, shares })
+      if (shares.length === 0) continue
+      this.#log({ does: 'retry', group: id, term: this.#term!, lease: key, shares })
+      // The group is visited again when that entry is applied.
+      if (this.needs.turnBudget.isSpent) return false
     }
     return true
   }
@@ -279,7 +284,8 @@ export class Dispatcher {
     const { codec, levelGate, ownEntries, time } = this.needs
     const { attempt, isSuspect, lackedBy, isRevived, reason = 'unknown', error } = lease
     const shares = new Shares()
-    const indexes = lease.indexes.slice(0, credit?.free)
+    const indexes = lease.indexes.slice(0, Math.min(maxRetriedJobs, credit?.free ?? Infinity))
+    this.needs.turnBudget.spend(indexes.length * retryUs)
     const found = readJobs(this.needs, group.row, { indexes, isRevived })
     if (found === undefined) {
       this.#scheduleDispatch(group.id, time.nowMs + pollMs)

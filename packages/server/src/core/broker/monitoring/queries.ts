@@ -8,6 +8,11 @@ import type {
   TopicReport,
   TopicSort,
 } from '@jwp/protocol/internal'
+import {
+  sessionReports,
+  type SessionReports,
+  type SessionSelection,
+} from '../mqtt-sessions/session-reports.js'
 import { listClients, type ClientSelection } from './clients/client-list.js'
 import { findHere, resolveClient, type Findings, type Lookup, type Match } from './clients/client-lookup.js'
 import { subscriberLag, type SubscriberLag } from './clients/subscriber-lag.js'
@@ -71,6 +76,10 @@ export class Queries {
 
   groups(): Job<GroupReport[]> {
     return this.needs.groupReports.all()
+  }
+
+  sessions(selection: SessionSelection): Job<SessionReports> {
+    return sessionReports(this.needs.persistent, selection)
   }
 
   subscriberLag(): Job<SubscriberLag> {

@@ -1,5 +1,7 @@
 /** Queries for `jwp sessions`. */
 import { serverNameOf, unixMsOfTimestamp, type ServerId } from '@jwp/protocol'
+import { eachInSteps, mapInSteps, sortInSteps } from '../../base/in-steps.js'
+import type { Steps } from '../../base/turn-budget.js'
 import type { PersistentSessions } from './persistent-sessions.js'
 import type { SessionRow } from './rows.js'
 
@@ -26,31 +28,42 @@ export interface SessionReport {
   readonly filters?: readonly { readonly filter: string; readonly qos: number }[]
 }
 
+export interface SessionReports {
+  readonly sessions: SessionReport[]
+  readonly more: number
+}
+
 /** The most sessions in one answer. */
 const maxReports = 10_000
 const maxFilters = 1_000
 
 export function* sessionsMatching(
   { sessions }: Pick<PersistentSessions, 'sessions'>,
-  { username, clientId, isOffline }: SessionSelection,
+  selection: SessionSelection,
 ): Generator<readonly [key: string, SessionRow]> {
-  for (const [key, row] of sessions) {
-    if (username !== undefined && row.username !== username) continue
-    if (clientId !== undefined && row.clientId !== clientId) continue
-    if (isOffline !== true || row.endedAt !== undefined) yield [key, row]
-  }
+  for (const [key, row] of sessions) if (isSelected(row, selection)) yield [key, row]
 }
 
+const isSelected = (row: SessionRow, { username, clientId, isOffline }: SessionSelection): boolean =>
+  (username === undefined || row.username === username) &&
+  (clientId === undefined || row.clientId === clientId) &&
+  (isOffline !== true || row.endedAt !== undefined)
+
 /** The largest sessions first. `more` counts those that are left out. */
-export function sessionReports(
+export function* sessionReports(
   persistent: Pick<PersistentSessions, 'all' | 'sessions' | 'takenBy'>,
   selection: SessionSelection,
-): { readonly sessions: SessionReport[]; readonly more: number } {
-  const found = Array.from(sessionsMatching(persistent, selection), ([key, row]) => {
+): Steps<SessionReports> {
+  const found: { key: string; row: SessionRow; bytes: number }[] = []
+  // Copy the keys: a session that ends and returns between two steps would be visited twice.
+  yield* eachInSteps([...persistent.sessions.keys()], (key) => {
+    const row = persistent.sessions.get(key)
+    if (row === undefined || !isSelected(row, selection)) return
     const { stored, live, ids } = persistent.takenBy(key)!.taken
-    return { key, row, bytes: stored + live + ids }
-  }).sort((a, b) => b.bytes - a.bytes)
-  const sessions = found.slice(0, maxReports).map(({ key, row, bytes }): SessionReport => {
+    found.push({ key, row, bytes: stored + live + ids })
+  })
+  const largest = (yield* sortInSteps(found, (a, b) => b.bytes - a.bytes)).slice(0, maxReports)
+  const sessions = yield* mapInSteps(largest, ({ key, row, bytes }): SessionReport => {
     const { username, clientId, home, endedAt, expiryMs } = row
     const filters = persistent.all(key, 's')
     return {

@@ -17,6 +17,8 @@ const checkEveryMs = 1_000
  */
 const rowsPerMs = 20
 const maxClears = 4_096
+/** The cost of checking a message, and of clearing one. */
+const [checkUs, clearUs] = [0.2, 4]
 
 export class RetainedExpiry {
   #nextMs = 0
@@ -37,6 +39,7 @@ export class RetainedExpiry {
       this.#isInFlight = true
       ownEntries.publish('retained', encodeClearOf({ topic, timestamp }, platform))
     }
+    this.needs.turnBudget.spend(retained.expiring.size * checkUs + clears * clearUs)
     if (this.#isInFlight) ownEntries.publish('barrier', new Uint8Array(0), () => (this.#isInFlight = false))
   }
 

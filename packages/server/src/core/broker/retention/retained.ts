@@ -29,6 +29,9 @@ import {
   uniformFrom,
   withMeta,
 } from '@jwp/protocol/internal'
+import { mapInSteps, sortInSteps } from '../../base/in-steps.js'
+import type { Steps } from '../../base/turn-budget.js'
+import { rowsBefore } from '../common/undo-map.js'
 import type { Voids } from '../common/voids.js'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
@@ -286,8 +289,14 @@ export class Retained implements TableProjection {
       if (this.#rows.get(topic) === row) detachLine(row)
   }
 
-  snapshotAt(index: LogIndex): Partial<Tables> {
-    return { retained: this.rowsAt(index) }
+  snapshotAt(index: LogIndex): Steps<Partial<Tables>> {
+    const later = this.#steps.slice(firstWhere(this.#steps, (step) => step.index > index))
+    const [topics, values] = [[...this.#rows.keys()], [...this.#rows.values()]]
+    return (function* () {
+      const changes = yield* mapInSteps(later, ({ topic, before }) => ({ key: topic, before }))
+      const rows = yield* mapInSteps(yield* rowsBefore(changes, topics, values), ([, row]) => row)
+      return { retained: yield* sortInSteps(rows, (a, b) => a.index - b.index) }
+    })()
   }
 
   changesFor({ upTo }: DroppedEntries, { retained = [] }: Partial<TableChanges>): Partial<TableChanges> {

@@ -12,10 +12,17 @@ import {
   type ServerMessageOf,
   type TableRecord,
 } from '@jwp/protocol'
-import { baseSnapshot, SnapshotParts, type BaseSnapshotNeeds } from '../log/snapshot-parts.js'
+import { mapInSteps } from '../../base/in-steps.js'
+import { finish, SharedSteps, type Steps } from '../../base/turn-budget.js'
+import { baseSnapshot, SnapshotParts, type BaseSnapshotNeeds, type Snapshot } from '../log/snapshot-parts.js'
 import type { TreeParts } from '../parts.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>
+
+export interface Backup extends IterableIterator<BackupMessage> {
+  /** @internal The work that precedes the first message. Steps that are left by then are taken at once. */
+  readonly preparation: Iterator<number, unknown, void>
+}
 
 /** Removes the payloads that must not leave the server. */
 interface BackupRedaction {
@@ -31,20 +38,15 @@ interface BackupRedaction {
 export function backupMessages(
   needs: BaseSnapshotNeeds & Pick<TreeParts, 'commit' | 'log' | 'options'>,
   redaction: BackupRedaction,
-): IterableIterator<BackupMessage> {
+): Backup {
   const { log, commit, options } = needs
-  const base = baseSnapshot(needs)
-  const retained = base.retained.map((row) => redaction.ofRetained(row))
-  const records = base.records?.map((record) => redaction.ofRecord(record))
-  const parts = new SnapshotParts(
-    { ...base, retained, ...(records && { records }) },
-    options.limits.snapshotRows,
-  )
+  const preparation = new SharedSteps(partsOf(baseSnapshot(needs), redaction, options.limits.snapshotRows))
   // Leave out unapplied entries, which may still be truncated.
   const copy = log.copyUpTo(commit.applied)
-  const messages = messagesOf(parts, redacted(copy.runs, redaction), options.limits.batchEntries)
+  const messages = messagesOf(preparation, redacted(copy.runs, redaction), options.limits.batchEntries)
   // A generator's `finally` would not run if it is abandoned before its first message.
   return {
+    preparation,
     [Symbol.iterator]() {
       return this
     },
@@ -60,15 +62,27 @@ export function backupMessages(
   }
 }
 
+function* partsOf(
+  snapshot: Steps<Snapshot>,
+  redaction: BackupRedaction,
+  rowsPerPart: number,
+): Steps<SnapshotParts> {
+  const base = yield* snapshot
+  const retained = yield* mapInSteps(base.retained, (row) => redaction.ofRetained(row))
+  const records = base.records && (yield* mapInSteps(base.records, (record) => redaction.ofRecord(record)))
+  return new SnapshotParts({ ...base, retained, ...(records && { records }) }, rowsPerPart)
+}
+
 function* redacted(runs: Iterable<LogRun>, redaction: BackupRedaction): Generator<LogRun> {
   for (const run of runs) yield redaction.ofRun(run)
 }
 
 function* messagesOf(
-  parts: SnapshotParts,
+  preparation: SharedSteps<SnapshotParts>,
   runs: Iterable<LogRun>,
   maxEntries: number,
 ): Generator<BackupMessage> {
+  const parts = finish(preparation)
   while (!parts.isDone) yield parts.next()
   let from = parts.whole.index + 1
   for (const batch of inBatches(runs, { maxEntries, maxBytes: maxBatchBytes })) {

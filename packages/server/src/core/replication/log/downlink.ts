@@ -23,7 +23,8 @@ import type { InSyncChildren } from './in-sync-children.js'
 import type { LevelGuard } from './level-guard.js'
 import type { LiveTraffic } from './live-traffic.js'
 import type { LogFollower } from './log-follower.js'
-import { baseSnapshot, SnapshotParts } from './snapshot-parts.js'
+import { SharedSteps } from '../../base/turn-budget.js'
+import { baseSnapshot, SnapshotParts, type Snapshot } from './snapshot-parts.js'
 import type { TreeParts } from '../parts.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
@@ -38,10 +39,17 @@ const coldStep = { bytes: 131_072, everyMs: 2 }
  */
 const lightLoad = { entries: 8, bytes: 16_384 }
 
+interface DueSnapshot {
+  readonly index: LogIndex
+  readonly whole: SharedSteps<Snapshot>
+  /** The unsent parts, once `whole` is complete. */
+  parts?: SnapshotParts
+}
+
 interface Cursor {
   readonly link: LinkId
-  /** The unsent parts of the child's snapshot, which must precede any log entries. */
-  snapshot: SnapshotParts | undefined
+  /** The child's snapshot, until it has been sent. It must precede any log entries. */
+  snapshot: DueSnapshot | undefined
   /** The highest index sent. */
   sent: LogIndex
   /** The log was truncated below the child's end: it must be notified even if there are no new entries. */
@@ -160,20 +168,23 @@ export class Downlink implements TreeListener, LogFollower {
    * Creates a snapshot for a child that needs entries which our log has dropped. The entries after the snapshot are
    * retained until they have been sent to that child.
    */
-  #snapshot(): SnapshotParts {
-    const { log, options } = this.needs
+  #snapshot(): DueSnapshot {
+    const { base } = this.needs.log
     // Children that attach together, as after a partition, share one copy of the tables.
-    const same = [...this.#cursors.values()].find(({ snapshot }) => snapshot?.whole.index === log.base)
-    const whole = same?.snapshot?.whole ?? baseSnapshot(this.needs)
-    return new SnapshotParts(whole, options.limits.snapshotRows)
+    const same = [...this.#cursors.values()].find(({ snapshot }) => snapshot?.index === base)
+    return { index: base, whole: same?.snapshot?.whole ?? new SharedSteps(baseSnapshot(this.needs)) }
   }
 
   /** Sends one part per turn, since encoding thousands of rows is slow. Returns true after the last part. */
-  #sendPart(cursor: Cursor, snapshot: SnapshotParts): boolean {
-    this.needs.links.send(cursor.link, snapshot.next())
-    if (snapshot.isDone) cursor.snapshot = undefined
+  #sendPart(cursor: Cursor, snapshot: DueSnapshot): boolean {
+    const { links, options, turnBudget } = this.needs
+    const step = turnBudget.run(snapshot.whole)
+    if (step.done !== true) return false
+    const parts = (snapshot.parts ??= new SnapshotParts(step.value, options.limits.snapshotRows))
+    links.send(cursor.link, parts.next())
+    if (parts.isDone) cursor.snapshot = undefined
     else this.#hasMore = true
-    return snapshot.isDone
+    return parts.isDone
   }
 
   /** As many entries as fit in one LOG. */

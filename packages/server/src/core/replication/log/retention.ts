@@ -20,6 +20,9 @@ const stepBytes = 524_288
  */
 const maxDiskStepBytes = 3_145_728
 
+/** The cost of moving one entry to the history. */
+const dropUs = 4
+
 const nothingOld: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 }
 
 /** Why an entry is still retained. */
@@ -112,6 +115,7 @@ export class Retention implements LogFollower {
     this.#hasMore = !isAll || stored < upTo
     if (keepsLog) host.droppedPublishers.record(stored)
     else host.droppedPublishers.forget()
+    this.needs.turnBudget.spend(Math.max(0, stored - log.base) * dropUs)
     persistence.dropped(log.dropTo(stored))
     this.#ages.dropTo(log.base)
     projections.settle(log.base)

@@ -3,6 +3,7 @@
  * the tables change.
  */
 import { splitRows, type ServerMessageOf, type SnapshotRows } from '@jwp/protocol'
+import type { Steps } from '../../base/turn-budget.js'
 import type { ReplicationHost } from '../host.js'
 import type { TreeParts } from '../parts.js'
 
@@ -39,9 +40,10 @@ export interface BaseSnapshotNeeds extends Pick<TreeParts, 'log' | 'clusterLevel
   readonly host: { readonly tables: Pick<ReplicationHost['tables'], 'at'> }
 }
 
-/** The state at the start of the retained log. With the log, it is all that a server knows. */
-export const baseSnapshot = ({ log, clusterLevel, host }: BaseSnapshotNeeds): Snapshot => ({
-  ...log.baseline(),
-  ...host.tables.at(log.base),
-  level: clusterLevel.at(log.base),
-})
+/** The state at the start of the retained log, as of the call. With the log, it is all that a server knows. */
+export function baseSnapshot({ log, clusterLevel, host }: BaseSnapshotNeeds): Steps<Snapshot> {
+  const [baseline, level, tables] = [log.baseline(), clusterLevel.at(log.base), host.tables.at(log.base)]
+  return (function* () {
+    return { ...baseline, ...(yield* tables), level }
+  })()
+}
