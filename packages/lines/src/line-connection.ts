@@ -241,6 +241,16 @@ export class LineConnection implements TurnReader {
     this.onBlocked?.()
   }
 
+  /** @internal Keeps all output in the socket's buffer until `uncork` or `close`. */
+  cork(): void {
+    this.#socket.cork()
+  }
+
+  /** @internal */
+  uncork(): void {
+    this.#socket.uncork()
+  }
+
   /** Whether the socket copies its output. A WebSocket message of lines must not be cut, but one of MQTT may be. */
   get #takesSlices(): boolean {
     return this.dialect === 'mqtt' && (this.#framing !== undefined || 'encrypted' in this.#socket)

@@ -85,6 +85,7 @@ test("the load report shows why the oldest log entry is still kept: for a user's
     partial({
       ...{ time: components.time, options: components.options, log: components.log, stable },
       commit: { applied: 3 },
+      turnBudget: { spend: () => undefined },
       unreachable: { check: () => undefined, keepsLog: false },
       downlink: { sentToAll: () => Infinity },
       host: {

@@ -7,7 +7,7 @@ export type BrokerCommand = ServerInputOf<'client-command'>['command']
 
 /** A connection carries JSON lines, or has an adapter that decodes commands and encodes events. */
 type Source =
-  | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled' | 'write'>
+  | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled' | 'write' | 'cork' | 'uncork'>
   | {
       onCommand: ((command: BrokerCommand) => void) | undefined
       /** The heap that the HTTP request takes. */

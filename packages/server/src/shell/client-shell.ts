@@ -10,6 +10,7 @@ import { PacedReader, type Pausable } from './paced-reader.js'
 import { nodePlatform } from './platform.js'
 import type { RefusedClient } from './refusal-log.js'
 import { WriteBuffer } from './write-buffer.js'
+import { WriteShare } from './write-share.js'
 
 const tokenBytes = 16
 
@@ -17,6 +18,7 @@ export class ClientShell {
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
   readonly #buffer = new WriteBuffer()
+  readonly writes = new WriteShare()
   readonly buffers: BufferWatch
   #maxRate: number | undefined
   #next = 1
@@ -166,6 +168,7 @@ export class ClientShell {
       else {
         lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
         if (unsentBytes > 0) lines = this.#buffer.copyOut(lines)
+        this.writes.admit(connection)
         connection.write(lines)
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length

@@ -22,6 +22,7 @@ export interface CoreDriverHandlers {
   readonly beforeTick: () => void
   /** Sends the links' buffered messages. Called at the end of a turn, and at intervals during a long one. */
   readonly flushLinks: () => void
+  readonly turnEnded?: () => void
   /** The core threw on the input of one client. That client is closed: its retries must not end one server after another. */
   readonly clientFailed: (error: unknown) => void
   /** The core threw on any other input: better no server than one whose state is wrong. The cluster heals without it. */
@@ -83,6 +84,7 @@ export class CoreDriver {
         },
         ended: () => {
           this.#flushLinks()
+          handlers.turnEnded?.()
           this.meter.turnEnded()
         },
       },

@@ -365,6 +365,7 @@ class ServerShell implements RunningServer {
         beforeTick: () => {
           this.#links.reportProgress()
         },
+        turnEnded: () => this.#clients.writes.turnEnded(),
         flushLinks: () => {
           this.#links.flush()
         },
