@@ -26,7 +26,7 @@ const shrinkForMs = 30_000
 async function startMosquitto(cluster: RealCluster): Promise<number[]> {
   const port = await freePort()
   const file = join(cluster.folder, 'mosquitto.conf')
-  // Mosquitto allows 20 messages in flight by default, where JWP allows 1,024.
+  // Mosquitto allows 20 messages in flight by default. The model has no such limit.
   const settings = ['allow_anonymous true', 'max_inflight_messages 1024', 'set_tcp_nodelay true']
   writeFileSync(file, [`listener ${port} 127.0.0.1`, ...settings, 'log_type information', ''].join('\n'))
   const broker = cluster.startCommand('mosquitto', port, ['mosquitto', '-c', file], {

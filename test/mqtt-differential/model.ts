@@ -407,7 +407,10 @@ export class Model {
     for (const each of session.deliveries) if (each.state === 'received' && !each.isOut) release(each)
     for (const delivery of session.deliveries.filter(({ isOut }) => !isOut)) {
       const { message, qos, retain, identifiers, state } = delivery
-      if (qos > 0 && session.deliveries.filter(({ isOut }) => isOut).length >= receiveMaximum) {
+      const inFlight = session.deliveries.filter(({ isOut }) => isOut).length
+      if (qos > 0 && inFlight >= 20 && receiveMaximum === Infinity)
+        this.#spoil('without a Receive Maximum, the window beyond 20 depends on timing')
+      if (qos > 0 && inFlight >= receiveMaximum) {
         const hasUnreliable = session.deliveries.some((each) => each.qos === 0)
         if (hasUnreliable && this.#follows('QoS 0 waits behind a full window')) return
         continue

@@ -22,6 +22,7 @@ const fault = (source: string): Rule => ({ of: 'mosquitto', is: 'fault', source 
 export const rules = {
   'overlapping subscriptions get one copy per identifier': allowed('jwp', 'MQTT-3.3.4-2, MQTT-3.3.4-4'),
   'QoS 0 waits behind a full window': allowed('jwp', 'section 4.9'),
+  'without a Receive Maximum, the window beyond 20 depends on timing': allowed('jwp', 'section 4.9'),
   'nothing is sent once DISCONNECT has been read': allowed('jwp', 'section 3.14.4'),
   'a shared subscription is granted QoS 1 at most': allowed('jwp', 'MQTT-3.8.4-7'),
   'shared messages wait for any connected member': allowed('jwp', 'section 4.8.2'),

@@ -111,3 +111,24 @@ test('the encoder leaves large payloads in their own buffers, and the bytes are 
   t.true(rest.length < 100)
   t.true(Buffer.concat(parts).equals(encodePackets(packets, peer, 0)))
 })
+
+test('a SUBSCRIBE with many filters takes several turns, and is answered once', (t) => {
+  const { s, say } = mqttFixture(roomy)
+  const [device] = fleetOf(s, 1)
+  const subscriptions = range(0, 20_000).map((k) => ({ filter: `t/${k}`, qos: 1, retainHandling: 0 }))
+  const turns = watchTurns(s)
+  device!.send({ type: 'subscribe', id: 1, subscriptions }, publish('own', 1, { topic: 't/19999' }))
+  t.true(turns.findIndex(({ length }) => length > 0) >= 5)
+  t.deepEqual(device!.codes(), new Array(20_000).fill(1))
+  say(publish('other', 1, { topic: 't/0' }))
+  t.deepEqual(device!.send(), ['other q1'])
+})
+
+test('statistics reach a fleet over several turns', (t) => {
+  const { s } = mqttFixture(roomy)
+  fleetOf(s, 200, subscribe(0, { filter: '$SYS/#' }))
+  const turns = watchTurns(s)
+  s.lone.turn({ type: 'mqtt-sampled', sample: new Map(range(0, 250).map((k) => [`$SYS/broker/${k}`, '1'])) })
+  t.is(turns.flat().length, 50_000)
+  t.true(longest(turns) <= 15_000)
+})

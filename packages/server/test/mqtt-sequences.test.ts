@@ -218,6 +218,27 @@ test('a $SYS subscriber with a full socket gets only the latest values afterward
   t.deepEqual([reader.send(), sample('3')], [[], ['3 q0']])
 })
 
+test('statistics follow the same subscription rules as a retained topic', (t) => {
+  const options = [{ identifier: 1 }, { identifier: 2, retainAsPublished: true }, { identifier: 1 }, {}]
+  const got = ['$SYS', 'sys'].map((root) => {
+    const { s, say } = mqttFixture()
+    const topic = `${root}/broker/uptime`
+    const change = (text: string): void => {
+      s.lone.pass(11_000)
+      if (root === 'sys') say(publish(text, 0, { topic, ...retain }))
+      else s.lone.turn({ type: 'mqtt-sampled', sample: new Map([[topic, text]]) })
+    }
+    const filters = [`${root}/#`, `${root}/broker/+`, `${root}/+/uptime`, topic]
+    const reader = connect(s, {}, subscribe(1, { filter: filters[0]!, ...options[0], retainHandling: 2 }))
+    change('a')
+    const first = reader.send(...filters.map((filter, k) => subscribe(1, { filter, ...options[k] })))
+    change('b')
+    return [first, reader.send()]
+  })
+  t.deepEqual(got[0], got[1])
+  t.deepEqual(got[0]![1], ['b q0', 'b q0 #1', 'b q0 retained #2'])
+})
+
 test('after a reconnect, in-flight and unsent retained messages are delivered in their original order, even if one was replaced meanwhile', (t) => {
   const { s, say } = mqttFixture()
   say(publish('x', 2, { topic: 'r/x', ...retain }), publish('y', 1, { topic: 'r/y', ...retain }))

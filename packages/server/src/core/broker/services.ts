@@ -52,8 +52,8 @@ export interface StreamServices {
   readonly topicReaders: Only<'topicReaders', 'add' | 'remove'>
   readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter'>
   readonly policies: Only<'policies', 'purgedUpTo'>
-  readonly retained: Only<'retained', 'matching' | 'of' | 'wasOvertaken'>
-  readonly barrier: Only<'barrier', 'ask' | 'catchUp'>
+  readonly retained: Only<'retained', 'isLongSearch' | 'matching' | 'of' | 'wasOvertaken'>
+  readonly barrier: Only<'barrier', 'ask' | 'catchUp' | 'mark'>
   readonly commit: Only<'commit', 'applied'>
   readonly log: Only<'log', 'activitiesBetween' | 'base' | 'runFrom'>
   readonly wallClock: Only<'wallClock', 'hybridMs'>

@@ -48,6 +48,7 @@ import { MqttAcknowledgements } from './mqtt-acknowledgements.js'
 import { MqttDelivery } from './mqtt-delivery.js'
 import { MqttMerges } from './mqtt-merges.js'
 import { MqttNewestValue } from './mqtt-newest-value.js'
+import { MqttPipelining } from './mqtt-pipelining.js'
 import { MqttWindows } from './mqtt-windows.js'
 import { MqttWills } from './mqtt-wills.js'
 import { OperatorQueries } from './operator-queries.js'
@@ -321,6 +322,7 @@ export class Judge {
     this.#mqtt.judge()
     new MqttAcknowledgements(this.#run).judge()
     new MqttNewestValue(this.#run).judge()
+    new MqttPipelining(this.#run).judge()
     new MqttWindows(this.#run).judge()
     this.#merges.judge(log)
     this.#wills.judge(log)

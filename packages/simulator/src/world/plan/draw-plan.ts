@@ -39,7 +39,7 @@ import { drawPhones } from './draw-phones.js'
 import { withClockReplicas, withHostFailures } from './with-clock-replicas.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
-import { withLateAcknowledgements, withMqtt, withSmallBacklogs } from './with-mqtt.js'
+import { withLateAcknowledgements, withMqtt, withPipelining, withSmallBacklogs } from './with-mqtt.js'
 import { withServerOutage } from './with-mqtt-outages.js'
 import { withQuotas } from './with-quotas.js'
 import { withOccupants } from './with-occupants.js'
@@ -208,7 +208,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   if (isAboutMqtt)
     return families.includes('quotas')
       ? withQuotas(withMqtt(plan))
-      : withLateAcknowledgements(withServerOutage(withSmallBacklogs(withMqtt(plan))))
+      : withPipelining(withLateAcknowledgements(withServerOutage(withSmallBacklogs(withMqtt(plan)))))
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

@@ -36,6 +36,8 @@ export interface MqttClientPlan {
   readonly retainedTopics?: number
   /** The interval at which the client alternately unsubscribes and resubscribes. Default: never. */
   readonly togglesEveryMs?: number
+  /** The interval at which the client pipelines changes of subscriptions and messages. Default: never. */
+  readonly probesEveryMs?: number
   readonly receiveMaximum?: number
   /** The delay of the client's will, which goes to `willTopic`. If absent, it has no will. */
   readonly willDelaySeconds?: number

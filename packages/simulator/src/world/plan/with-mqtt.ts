@@ -82,6 +82,13 @@ export function withSmallBacklogs(plan: WorldPlan): WorldPlan {
   }
 }
 
+/** In half of the runs without small backlogs, the first client also pipelines its requests. */
+export function withPipelining(plan: WorldPlan): WorldPlan {
+  if (plan.seed % 2 === 0 || plan.limits?.retentionBytes !== undefined) return plan
+  const mqttClients = plan.mqttClients!.map((each, k) => (k === 0 ? { ...each, probesEveryMs: 150 } : each))
+  return { ...plan, mqttClients }
+}
+
 /** Some runs add a client that withholds acknowledgements, or two workers of which one keeps unsubscribing. */
 export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   const random = new Random(Math.imul(plan.seed, 0x85ebca6b) ^ 0xac4)

@@ -22,6 +22,14 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
+    title: 'MQTT: messages pass a pipelined change of subscriptions without marking its place',
+    file: 'server/dist/core/protocols/mqtt/requests.js',
+    from: 'this.#mark(this.#unmarked)',
+    to: 'void 0',
+    breaks: 'pipelined MQTT requests keep their order',
+    in: 'mqtt',
+  },
+  {
     title: 'MQTT: a merge counts the unsent messages of an offline session as acknowledged',
     file: 'server/dist/core/broker/mqtt-sessions/branch-progress.js',
     from: 'this.#upTo = upTo',

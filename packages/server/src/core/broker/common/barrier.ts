@@ -65,6 +65,11 @@ export class Barrier {
     return !isCutOff
   }
 
+  /** Gives the waiter an entry of its own, so that it is called between this server's earlier and later messages. */
+  mark(waiter: BarrierWaiter): void {
+    this.needs.ownEntries.publish('barrier', new Uint8Array(0), (index) => pass([waiter], index))
+  }
+
   /** Call when this turn's entries have been ordered or forwarded. */
   sent(): void {
     this.#unsent = undefined

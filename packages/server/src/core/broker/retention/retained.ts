@@ -214,6 +214,12 @@ export class Retained implements TableProjection {
     return rows
   }
 
+  /** Searches like `matching`, to tell whether that takes more than a few dozen microseconds. */
+  isLongSearch(filter: string, spend: (costUs: number) => void): boolean {
+    this.matching(filter, spend)
+    return this.#searches.has(filter)
+  }
+
   /**
    * False if no readable topic matches. After a few hundred unreadable matches, it stops searching and returns true.
    */

@@ -1,6 +1,6 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
-import { anonymous, type LogIndex, type RefusalCode } from '@jwp/protocol'
-import { heapCosts, isShared, textBytes, type PendingEntry } from '../../broker/services.js'
+import { anonymous, type RefusalCode } from '@jwp/protocol'
+import { heapCosts, textBytes, type PendingEntry } from '../../broker/services.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import type { ClientView } from '../../broker/common/client-view.js'
@@ -11,20 +11,15 @@ import type { Command } from '../../broker/common/commands.js'
 import { Connecting } from './connecting.js'
 import type { ConnectionMemory } from './connection-memory.js'
 import type { DropLog } from './drop-log.js'
-import { Fifo } from './fifo.js'
+import type { Fifo } from './fifo.js'
 import { InputBacklog } from './input-backlog.js'
 import { isRequest } from './is-request.js'
 import type { MqttNeeds } from './needs.js'
 import { costsUs } from './pace.js'
-import {
-  reasons,
-  type Acknowledgement,
-  type ClientPacket,
-  type Connect,
-  type ServerPacket,
-} from './packets.js'
+import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { isBridgeState, Receiving } from './receiving.js'
 import { causeOfRejection, classify, mayRetryConnect, reasonFor, type Rejection } from './refusals.js'
+import { Requests, type Change, type Publish, type Requester } from './requests.js'
 import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
@@ -41,13 +36,8 @@ const receiveMaximum = 1_024
 const acceptWithinMs = 60_000
 /** A client may have given up waiting by then, although the end of its connection has not arrived yet. */
 const lateConnackMs = 1_000
-/** Reading pauses when more packets than this are deferred, or if one has a payload. */
-const maxDeferred = 64
 
-/** A packet that must be handled in order. Among the acknowledgements, that is only PUBREL. */
-type Request = Acknowledgement | Extract<ClientPacket, { type: 'publish' | 'subscribe' | 'unsubscribe' }>
-
-export class Connection {
+export class Connection implements Requester {
   #connect: Connect | undefined
   connecting: Connecting | undefined
   ownership: SessionOwnership | undefined
@@ -55,15 +45,9 @@ export class Connection {
   #receiving: Receiving | undefined
   /** Packets that followed CONNECT before it was answered. */
   #early: ClientPacket[] | undefined
-  /**
-   * A change of subscriptions waits for the client's earlier messages, so that it applies only to later ones and finds
-   * what the client has just retained. A SUBSCRIBE also waits for what other clients have retained at other servers.
-   * Later requests wait behind it.
-   */
-  readonly #deferred = new Fifo<Request>()
-  #hasDeferredPayload = false
-  /** The packets that wait for this server to catch up with the cluster. */
-  #catchingUp: Set<ClientPacket> | undefined
+  #requests: Requests | undefined
+  /** The CONNECT waits for this server to catch up with the cluster. */
+  #isCatchingUp = false
   #hasRecheckedWill = false
   #hasAliases = false
   /** The socket closed before CONNACK, but the client's pipelined packets are still to be handled. */
@@ -238,7 +222,7 @@ export class Connection {
     this.isPostponed = !pace.mayWork
     if (this.isPostponed) session.sending.endTurn()
     else if (this.isSessionDue) {
-      const isWaiting = session.advance() || this.#deferred.length > 0
+      const isWaiting = session.advance() || !this.#requests!.isEmpty
       packets = takeCommitted(session.outgoing, committed, undefined)
       // Sent packets stay in memory until the end of this event-loop turn, so a large batch counts against the user's
       // quota until the next turn.
@@ -257,7 +241,7 @@ export class Connection {
     // Stop reading from the client while too many replies wait for their log entries to commit, or for the client to
     // read them.
     const isPiledUp = replies.length + (isWaiting ? session.outgoing.length : 0) > 2 * receiveMaximum
-    if (isPiledUp || (isWaiting && this.#defersTooMuch)) readFlow.pause(client, 'subscribing')
+    if (isPiledUp || (isWaiting && this.#requests!.isFull)) readFlow.pause(client, 'subscribing')
     else readFlow.resume(client, 'subscribing')
     const unread = this.#unread + (packets?.length ?? 0)
     if (unread > 0) this.#unread = streams.isBlocked(client.id) ? unread : 0
@@ -291,7 +275,7 @@ export class Connection {
    * @returns true if the client's packets are still to be handled, after which the connection closes itself
    */
   socketClosed(): boolean {
-    if (this.session !== undefined) this.#runDeferred(this.session, true)
+    this.#requests?.run(true)
     const hasRequests = this.#early?.some(isRequest) ?? false
     return (this.#isLingering = hasRequests && this.memory.linger())
   }
@@ -329,11 +313,10 @@ export class Connection {
       if (this.connecting?.isSuperseded === true) this.close(takenOver)
       else if (this.connecting?.advance() === true) this.#accept(this.connecting)
     }
-    const { session } = this
-    if (this.#isOver || session === undefined) return
+    if (this.#isOver || this.session === undefined) return
     const overLimit = this.#hasAliases ? this.memory.countAliases() : undefined
     if (overLimit !== undefined) this.close(overLimit)
-    this.#runDeferred(session)
+    this.#requests!.run()
   }
 
   #sendUnavailable(info: string): void {
@@ -412,7 +395,7 @@ export class Connection {
   }
 
   #begin(connecting: Connecting): void {
-    if (this.#catchingUp !== undefined) return
+    if (this.#isCatchingUp) return
     this.#isQueued = this.isSessionBusy(connecting.key) || connecting.awaitsMerge
     // Poll, because no event signals that the other connection's input has run out.
     connecting.deadlineMs = this.#isQueued ? this.needs.time.nowMs : undefined
@@ -420,23 +403,14 @@ export class Connection {
     if (rejection === undefined) return
     // A refusal is final for the client, and the rule that allows its will may not have reached this server yet.
     if (rejection.reason === reasons.notAuthorized && !this.#hasRecheckedWill)
-      this.#isQueued = this.#hasRecheckedWill = this.#catchUp(this.#connect!)
+      this.#isQueued = this.#hasRecheckedWill = this.#catchUp()
     if (!this.#isQueued) this.close(rejection)
   }
 
-  /** Holds the packet until this server has applied what the cluster has acknowledged. @returns whether it must wait */
-  #catchUp(packet: ClientPacket): boolean {
-    const passed = (index: LogIndex): void => {
-      if (this.#catchingUp!.delete(packet) && this.#catchingUp!.size === 0) this.#catchingUp = undefined
-      // Later entries are applied in this turn too. Subscribe before them, or a message that was published right after
-      // the SUBSCRIBE would be missed.
-      const isNext = packet.type === 'subscribe' && this.#deferred.first === packet && this.#mayRun(packet)
-      if (isNext && index < this.needs.commit.applied)
-        this.#request(this.#deferred.shift()!, this.session!, index)
-    }
-    const waits = this.needs.barrier.catchUp({ isAlive: () => !this.#isOver, passed })
-    if (waits) (this.#catchingUp ??= new Set()).add(packet)
-    return waits
+  /** Holds the CONNECT until this server has applied what the cluster has acknowledged. @returns whether it must wait */
+  #catchUp(): boolean {
+    const passed = (): void => void (this.#isCatchingUp = false)
+    return (this.#isCatchingUp = this.needs.barrier.catchUp({ isAlive: () => !this.#isOver, passed }))
   }
 
   #accept(connecting: Connecting): void {
@@ -472,7 +446,8 @@ export class Connection {
     this.ownership!.accepted()
     this.#receiving = new Receiving(this.needs, connecting, this.client, packet.version)
     this.session = new Session(this.needs, this.client, connecting, packet)
-    this.statistics.accepted(this.client.id, this.session, packet.maximumPacketSize)
+    this.#requests = new Requests(this.needs, this, this.session, this.#receiving)
+    this.statistics.accepted(this.client.id, this.session)
     if (willRejection !== undefined) this.drops.add(connecting, 'the will', packet.will!.topic, willRejection)
     if (willDenial !== undefined) this.drops.addDeniedWill(connecting, packet.will!.topic, willDenial)
     this.memory.release()
@@ -480,7 +455,7 @@ export class Connection {
     this.#early = undefined
     for (const each of early) this.receive(each)
     if (!this.#isLingering || this.#isOver) return
-    this.#runDeferred(this.session, true)
+    this.#requests.run(true)
     if (!this.#isOver) this.close()
   }
 
@@ -504,12 +479,9 @@ export class Connection {
       case 'pubrel':
       case 'subscribe':
       case 'unsubscribe':
-        if (readsRetained(packet)) this.#catchUp(packet)
-        if (this.#deferred.length === 0 && this.#mayRun(packet)) return this.#request(packet, session)
-        this.#deferred.push(packet)
-        this.isSessionDue = true
-        this.#hasDeferredPayload ||= packet.type === 'publish'
-        if (this.#defersTooMuch) this.needs.readFlow.pause(this.client, 'subscribing')
+        this.#requests!.add(packet)
+        this.isSessionDue ||= !this.#requests!.isEmpty
+        if (this.#requests!.isFull) this.needs.readFlow.pause(this.client, 'subscribing')
         return
       case 'pingreq':
         this.#unread++
@@ -517,7 +489,7 @@ export class Connection {
       case 'disconnect':
       case 'connect':
       case 'violation':
-        this.#runDeferred(session, true)
+        this.#requests!.run(true)
         if (this.#isOver) return
         if (packet.type === 'disconnect') return this.#disconnect(packet)
         return this.close(
@@ -526,41 +498,22 @@ export class Connection {
     }
   }
 
-  get #defersTooMuch(): boolean {
-    return this.#hasDeferredPayload || this.#deferred.length > maxDeferred
-  }
-
-  #mayRun(packet: Request): boolean {
-    if (packet.type === 'publish' || packet.type === 'pubrel') return true
-    const hasOwnMessages = this.#receiving!.published.n <= this.needs.sessionOperations.committed
-    return hasOwnMessages && this.#catchingUp?.has(packet) !== true
-  }
-
-  /** Runs the deferred requests that are ready. @param isLast run them all, because the connection is ending */
-  #runDeferred(session: Session, isLast = false): void {
-    const deferred = this.#deferred
-    while (deferred.length > 0 && !this.#isOver && (isLast || this.#mayRun(deferred.first!)))
-      this.#request(deferred.shift()!, session)
-    if (deferred.length === 0) this.#hasDeferredPayload = false
-  }
-
-  /** @param index the log index at which a subscription begins, if that is below the applied index */
-  #request(packet: Request, session: Session, index?: LogIndex): void {
-    if (packet.type === 'publish') return this.#publish(packet, session)
-    if (packet.type === 'subscribe') session.subscribe(packet, index)
-    else if (packet.type === 'unsubscribe') session.unsubscribe(packet)
-    else return this.#receiving!.release(packet.id)
-    this.statistics.changed(this.client.id, session, packet, this.#connect!.maximumPacketSize)
+  changed(packet: Change): void {
+    this.isSessionDue = true
+    this.statistics.changed(this.client.id, this.session!, packet)
     this.needs.backpressure.applyToChanges(this.client)
   }
 
-  #publish(packet: Extract<ClientPacket, { type: 'publish' }>, { subscriptions }: Session): void {
+  publish(packet: Publish): void {
     const most = this.#connect!.version === 5 ? receiveMaximum : Infinity
     const noReceipt = packet.qos === 2 ? this.#receiving!.whyNoReceipt(packet.id, most) : undefined
     if (noReceipt !== undefined) return this.close(noReceipt)
     // Tag the message with its session for No Local. A bridge always needs the tag, since it may publish before it
     // subscribes.
-    const isNamed = subscriptions.noLocal > 0 || this.#connect!.isBridge === true
+    const isNamed =
+      this.session!.subscriptions.noLocal > 0 ||
+      this.#requests!.expectsNoLocal ||
+      this.#connect!.isBridge === true
     const rejection = this.#receiving!.publish(packet, isNamed)
     if (rejection?.endsConnection === true) this.close(rejection)
     else if (rejection !== undefined) this.drops.add(this.connecting!, 'a message', packet.topic, rejection)
@@ -590,19 +543,18 @@ export class Connection {
   }
 }
 
-const readsRetained = (packet: Request): boolean =>
-  packet.type === 'subscribe' &&
-  packet.subscriptions.some(({ filter, retainHandling }) => retainHandling !== 2 && !isShared(filter))
-
 const addPayloadBytes = (sum: number, packet: ServerPacket): number =>
   packet.type === 'publish' ? sum + packet.payload.length + (packet.properties?.length ?? 0) : sum
 
 function takeCommitted(
-  queue: Fifo<readonly [ServerPacket, PendingEntry]>,
+  queue: Fifo<readonly [ServerPacket | undefined, PendingEntry]>,
   committed: number,
   earlier: ServerPacket[] | undefined,
 ): ServerPacket[] | undefined {
   let packets = earlier
-  while (queue.length > 0 && queue.first![1].n <= committed) packets = appended(packets, queue.shift()![0])
+  while (queue.length > 0 && queue.first![1].n <= committed) {
+    const [packet] = queue.shift()!
+    if (packet !== undefined) packets = appended(packets, packet)
+  }
   return packets
 }

@@ -88,7 +88,7 @@ export class Mqtt implements Adapter {
       watermark: new Watermark(needs),
     }
     this.#progress = new ProgressLog(this.#needs, this.#connections)
-    this.statistics = new Statistics(needs, this)
+    this.statistics = new Statistics(this.#needs, this)
     this.drops = new DropLog(needs)
     this.#staleInput = new StaleInput(this.#needs, this.drops, (connection, packets) =>
       this.#handle(connection, packets),
@@ -299,6 +299,7 @@ export class Mqtt implements Adapter {
     this.#isIsolated = this.#needs.isolation.holdsAcknowledgements
     this.#wakeParked()
     const { pace } = this.#needs
+    this.hasMore = this.statistics.flush()
     // New work comes first, so that other clients do not wait for a fleet's download. Each kind gets at least a step.
     pace.beginStep()
     let accepted = 0

@@ -10,7 +10,9 @@ export const costsUs = {
   decoding: (messages: number, bytes: number): number => messages + bytes / 500,
   queueing: (messages: number): number => messages / 2,
   writing: (packets: number, bytes: number): number => 20 + packets + bytes / 2_000,
-  filters: (count: number): number => 5 * count,
+  filters: (count: number): number => 8 * count,
+  /** A filter whose change gets a log entry of its own, and runs when that is applied. */
+  passing: 40,
 }
 
 /** What a step may take although others have spent the budget. One client per turn would be no service. */

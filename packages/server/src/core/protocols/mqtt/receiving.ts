@@ -62,7 +62,8 @@ export function submit<Result extends object>(
 const resendsWithinMs = 1_000
 
 export class Receiving {
-  readonly replies = new Fifo<readonly [ServerPacket, PendingEntry]>()
+  /** An item without a packet only holds back those behind it. */
+  readonly replies = new Fifo<readonly [ServerPacket | undefined, PendingEntry]>()
   /** The ids received at QoS 2 on this connection and not yet released. */
   readonly #open = new LazyMap<number, true>()
   /** The log entry of the client's latest message. */

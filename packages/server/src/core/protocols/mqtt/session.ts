@@ -49,6 +49,7 @@ const maxUnsent = 1_024
  * With more messages in flight than this, the logged progress lists only those that precede an acknowledged message.
  */
 const maxListedInFlight = 64
+const maxPlainBacklog = 1_024
 
 const subscribeRefusals = [
   [reasons.notAuthorized, 'acl'],
@@ -197,25 +198,31 @@ export class Session implements SendingNeeds {
       : this.subscriptions.reliable(from - 1).length > 0
   }
 
-  /** @param after the log index that the table of retained messages has reached */
-  subscribe(
+  /**
+   * Takes one step per filter.
+   * @param applying while entries are being applied, gives the log index that the tables have reached
+   * @returns the log entry that SUBACK waits for
+   */
+  *subscribe(
     { id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>,
-    after = this.needs.commit.applied,
-  ): void {
+    applying: () => LogIndex | undefined,
+  ): Generator<void, PendingEntry> {
     const { topicReaders, readingRights, sessionOperations } = this.needs
     const { key, stamp, isPersistent } = this.holder
     let pending = noWait
     let isFull = false
+    const position = (): LogIndex => applying() ?? this.needs.commit.applied
     const { hasQuietDenials } = this.needs.options.limits
     const quietlyDenied: string[] = []
     const store = (filter: string, options: SubscriptionOptions & { keepsFormer?: true }): void => {
-      const at = sessionOperations.positionAt(after)
+      const at = sessionOperations.positionAt(position())
       if (isPersistent)
         pending = sessionOperations.add({ does: 'subscribe', key, stamp, filter, ...options, at })
     }
     const reserveQuota = (filter: string, retainedCount: number): boolean =>
       this.needs.admission.takeSubscription(this.client, this.holder, filter, retainedCount) === undefined
-    const granted = asked.map(({ filter, retainHandling, ...options }): number => {
+    const grant = ({ filter, retainHandling, ...options }: (typeof asked)[number]): number => {
+      const after = position()
       if (isShared(filter)) {
         if (!reserveQuota(filter, 0)) return reasons.quotaExceeded
         const [answer, joined] = this.shares.subscribe(filter, options)
@@ -265,27 +272,35 @@ export class Session implements SendingNeeds {
       store(filter, kept === 'stored' ? { ...options, keepsFormer: true } : options)
       this.queueing.expectRetained({ filter, options, after }, rows)
       return options.qos
-    })
+    }
+    const granted = yield* this.#inSteps(asked, grant)
     this.#reportRefused(asked, granted)
     this.needs.connectionLog.refused(this.client, quietlyDenied, 'acl')
     // Log the session's progress, which records the retained messages that it has yet to get. This also refreshes its
     // logged acknowledged position, which is not kept up to date while no subscription needs it.
     this.logProgress()
     this.outgoing.push([{ type: 'suback', id, reasons: granted }, pending])
+    return pending
   }
 
-  unsubscribe({ id, filters }: Extract<ClientPacket, { type: 'unsubscribe' }>): void {
+  /** Like `subscribe`. */
+  *unsubscribe(
+    { id, filters }: Extract<ClientPacket, { type: 'unsubscribe' }>,
+    applying: () => LogIndex | undefined,
+  ): Generator<void, PendingEntry> {
     const { commit, persistent, sessionOperations, topicReaders } = this.needs
     const { key, stamp, isPersistent } = this.holder
     let pending = noWait
-    const results = filters.map((filter) => {
+    const results = yield* this.#inSteps(filters, (filter) => {
       const left = this.shares.unsubscribe(filter)
       const row = this.subscriptions.all.get(filter)
       if (left === undefined && row === undefined) return reasons.noSubscriptionExisted
       if (left !== undefined && left.n > pending.n) pending = left
-      const isStored =
-        row !== undefined && isSpecial(row) && this.#keepFormer(filter, commit.applied) === 'stored'
-      const at = isStored ? sessionOperations.positionAt(commit.applied) : undefined
+      const until = applying() ?? commit.applied
+      const mayHaveBacklog =
+        row !== undefined && (isSpecial(row) || applying() !== undefined || this.#isJustBehind(until))
+      const isStored = mayHaveBacklog && this.#keepFormer(filter, until) === 'stored'
+      const at = isStored ? sessionOperations.positionAt(until) : undefined
       this.subscriptions.set(filter, undefined)
       if (!this.subscriptions.former.has(filter)) topicReaders.remove(this.client.id, [filter])
       // Log the unsubscribe even if the session ends with this connection: it may have resumed a stored shared
@@ -295,6 +310,7 @@ export class Session implements SendingNeeds {
       return reasons.success
     })
     this.outgoing.push([{ type: 'unsuback', id, reasons: results }, pending])
+    return pending
   }
 
   /** Fills `outgoing`. @returns whether it must be called again after the next turn, even without input */
@@ -418,6 +434,31 @@ export class Session implements SendingNeeds {
     this.subscriptions.truncateTo(end)
     this.queueing.truncateTo(end)
     this.sending.truncateTo(end)
+  }
+
+  /** @returns the reason code of each filter */
+  *#inSteps<Filter>(
+    filters: readonly Filter[],
+    change: (filter: Filter) => number,
+  ): Generator<void, number[]> {
+    const codes: number[] = []
+    for (const filter of filters) {
+      if (codes.length > 0) yield
+      this.needs.pace.spend(costsUs.filters(1))
+      codes.push(change(filter))
+    }
+    return codes
+  }
+
+  /**
+   * Whether a few messages up to this index have yet to be delivered, as with paced delivery. A plain subscription that
+   * ends still gets those, but not a long backlog.
+   */
+  #isJustBehind(index: LogIndex): boolean {
+    const { log } = this.needs
+    const { position = index } = this.queueing
+    const count = position >= log.base && position < index ? log.activitiesBetween(position, index) : 0
+    return count > 0 && count <= maxPlainBacklog
   }
 
   #wasMoved({ index }: Stored, { run, first }: MessageBatch): boolean {

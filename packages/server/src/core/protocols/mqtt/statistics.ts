@@ -6,16 +6,18 @@ import type { ClientId } from '@jwp/protocol'
 import { isSysFilter } from '@jwp/protocol/internal'
 import { TopicTree } from '../../broker/common/topic-tree.js'
 import { noWait } from '../../broker/services.js'
-import type { MqttServices } from './needs.js'
+import type { Stored } from './messages.js'
+import type { MqttNeeds } from './needs.js'
+import { costsUs } from './pace.js'
 import { publishLength, type ClientPacket, type OutgoingPublish } from './packets.js'
 import type { Session } from './session.js'
+import { matchAmong, type Match } from './subscriptions.js'
 
 /** The values of the `$SYS` statistics at one moment, by topic. */
 type Sample = ReadonlyMap<string, string>
 
 interface Reader {
   readonly session: Session
-  readonly maximumPacketSize: number
   readonly filters: Set<string>
   /** An index of `filters`, for matching. */
   readonly tree: TopicTree<string>
@@ -23,6 +25,8 @@ interface Reader {
   readonly fresh: Set<string>
   /** The last sample sent to this client. Only the values that differ from it are sent. */
   known: Sample | undefined
+  /** The client has yet to get the values that changed in the last interval. */
+  isDue: boolean
 }
 
 /** A new subscription gets values of at most this age, so that subscribing in a loop costs no more samples. */
@@ -33,8 +37,14 @@ const freshMs = 250
  */
 const maxWaiting = 1_024
 
+/** A statistic counts as a retained message at QoS 0 that is newer than every subscription, and that no client sent. */
+const statistic = { index: Infinity, qos: 0, isRetained: true, session: undefined } satisfies Partial<Stored>
+const nobody = { key: '' }
+
 export class Statistics {
   readonly #readers = new Map<ClientId, Reader>()
+  /** The readers that have yet to be served from the latest sample. */
+  readonly #unserved = new Map<ClientId, Reader>()
   #sample: Sample | undefined
   #sampledMs = -Infinity
   #isAsking = false
@@ -43,42 +53,56 @@ export class Statistics {
   #mostConnected = 0
 
   constructor(
-    private readonly needs: MqttServices,
+    private readonly needs: MqttNeeds,
     private readonly mqtt: { countSubscriptions(): number; wake(client: ClientId): void },
   ) {}
 
   /** A session has begun, or has been resumed with its subscriptions. */
-  accepted(client: ClientId, session: Session, maximumPacketSize = Infinity): void {
+  accepted(client: ClientId, session: Session): void {
     this.#countConnected()
     for (const filter of session.subscriptions.all.keys())
-      if (isSysFilter(filter)) add(this.#readerOf(client, session, maximumPacketSize), filter)
+      if (isSysFilter(filter)) add(this.#readerOf(client, session), filter)
   }
 
   /** Call once the session has handled the packet. */
-  changed(client: ClientId, session: Session, packet: ClientPacket, maximumPacketSize = Infinity): void {
+  changed(client: ClientId, session: Session, packet: ClientPacket): void {
     if (packet.type === 'unsubscribe') return this.#unsubscribed(client, packet.filters)
     for (const { filter, retainHandling } of packet.type === 'subscribe' ? packet.subscriptions : []) {
       if (!isSysFilter(filter) || !session.subscriptions.all.has(filter)) continue
-      const reader = this.#readerOf(client, session, maximumPacketSize)
+      const reader = this.#readerOf(client, session)
       if (retainHandling === 0 || (retainHandling === 1 && reader?.filters.has(filter) === false))
         reader?.fresh.add(filter)
       add(reader, filter)
     }
     const reader = this.#readers.get(client)
     if (reader === undefined || reader.fresh.size === 0) return
-    if (this.needs.time.nowMs < this.#sampledMs + freshMs) this.#serve(client, reader, false)
+    if (this.needs.time.nowMs < this.#sampledMs + freshMs) this.#serve(client, reader)
     else this.#ask()
   }
 
   clientLeft(client: ClientId): void {
     this.#readers.delete(client)
+    this.#unserved.delete(client)
   }
 
   sampled(sample: Sample): void {
     this.#sample = sample
     this.#sampledMs = this.needs.time.nowMs
-    for (const [client, reader] of this.#readers) this.#serve(client, reader, this.#isDue)
+    for (const [client, reader] of this.#readers) {
+      reader.isDue ||= this.#isDue
+      if (reader.isDue || reader.fresh.size > 0) this.#unserved.set(client, reader)
+    }
     this.#isAsking = this.#isDue = false
+  }
+
+  /** Serves readers as far as the turn's budget allows. @returns whether some are left */
+  flush(): boolean {
+    for (const [client, reader] of this.#unserved) {
+      if (!this.needs.pace.mayWork) return true
+      this.#unserved.delete(client)
+      this.#serve(client, reader)
+    }
+    return false
   }
 
   tick(): void {
@@ -94,18 +118,18 @@ export class Statistics {
   }
 
   /** Gets or creates the client's reader. Returns undefined if statistics are turned off. */
-  #readerOf(client: ClientId, session: Session, maximumPacketSize: number): Reader | undefined {
+  #readerOf(client: ClientId, session: Session): Reader | undefined {
     const { statisticsEveryMs } = this.needs.options.limits
     if (statisticsEveryMs === 0) return undefined
     if (this.#readers.size === 0) this.#dueMs = this.needs.time.nowMs + statisticsEveryMs
     if (!this.#readers.has(client))
       this.#readers.set(client, {
         session,
-        maximumPacketSize,
         filters: new Set(),
         tree: new TopicTree(),
         fresh: new Set(),
         known: undefined,
+        isDue: false,
       })
     return this.#readers.get(client)
   }
@@ -118,7 +142,7 @@ export class Statistics {
       reader.fresh.delete(filter)
       reader.tree.delete(filter)
     }
-    if (reader.filters.size === 0) this.#readers.delete(client)
+    if (reader.filters.size === 0) this.clientLeft(client)
   }
 
   #countConnected(): number {
@@ -142,27 +166,47 @@ export class Statistics {
   }
 
   /**
-   * Sends the current statistics for the client's new subscriptions.
-   * @param isDue also send the values that have changed, for all its subscriptions
+   * Follows the rules for other messages: each new subscription gets the current values as retained messages of its own,
+   * and the older ones get a changed value in one copy per identifier.
    */
-  #serve(client: ClientId, reader: Reader, isDue: boolean): void {
-    const { streams, readingRights, platform } = this.needs
-    const { session, filters, fresh, known } = reader
-    if ((!isDue && fresh.size === 0) || streams.isBlocked(client) || session.outgoing.length > maxWaiting)
-      return
+  #serve(client: ClientId, reader: Reader): void {
+    const { streams, readingRights, pace, platform } = this.needs
+    const { session, filters, fresh, known, isDue } = reader
+    reader.isDue = false
+    if (streams.isBlocked(client) || session.outgoing.length > maxWaiting) return
     const rows = session.subscriptions.all
     for (const [topic, text] of this.#sample!) {
-      const all = reader.tree.matchedBy(topic)
-      const isRetained = all.some((filter) => fresh.has(filter))
-      if (!isRetained && !(isDue && known?.get(topic) !== text)) continue
-      const matching = all.flatMap((filter) => rows.get(filter) ?? [])
+      const matching = reader.tree.matchedBy(topic).filter((filter) => rows.has(filter))
+      pace.spend(costsUs.decoding(1 + matching.length, 0))
       if (matching.length === 0 || !readingRights.mayReadPast(client, topic, 0)) continue
-      const packet: OutgoingPublish = {
-        ...{ type: 'publish', id: 0, dup: false, qos: 0, topic, payload: platform.encodeUtf8(text) },
-        retain: isRetained || matching.some(({ retainAsPublished }) => retainAsPublished),
-        subscriptionIds: matching.flatMap(({ identifier }) => identifier ?? []),
+      const message = { ...statistic, payload: platform.encodeUtf8(text) }
+      const matchOf = (some: readonly string[]): Match | undefined =>
+        matchAmong(
+          some.map((filter) => rows.get(filter)!),
+          message,
+          nobody,
+        )
+      const hasChanged = isDue && known?.get(topic) !== text
+      const live = hasChanged ? matchOf(matching.filter((filter) => !fresh.has(filter))) : undefined
+      const retained = matching
+        .filter((filter) => fresh.has(filter))
+        .map((filter) => ({ ...matchOf([filter])!, retain: true }))
+      for (const { qos, retain, subscriptionIds } of [
+        ...(live?.copies ?? (live ? [live] : [])),
+        ...retained,
+      ]) {
+        const packet: OutgoingPublish = {
+          type: 'publish',
+          id: 0,
+          dup: false,
+          qos,
+          topic,
+          payload: message.payload,
+          retain,
+          subscriptionIds,
+        }
+        if (publishLength(packet) <= session.maximumPacketSize) session.outgoing.push([packet, noWait])
       }
-      if (publishLength(packet) <= reader.maximumPacketSize) session.outgoing.push([packet, noWait])
     }
     if (isDue || fresh.size === filters.size) reader.known = this.#sample
     fresh.clear()

@@ -33,6 +33,7 @@ const maxCopiedBytes = 67_108_864
 
 const noIds: readonly number[] = []
 
+type Matched = Pick<Stored, 'index' | 'isRetained' | 'payload' | 'qos' | 'session'>
 type Row = SubscriptionRow & { readonly until?: LogIndex }
 
 /**
@@ -127,16 +128,7 @@ export class Subscriptions {
   }
 
   match(message: Stored, session: { readonly key: string }): Match | undefined {
-    const rows = this.#rowsOf(message.topic)
-    const all = matchOf(rows, message, session)
-    if (all === undefined || rows.length === 1 || all.subscriptionIds.length === 0) return all
-    const count = all.subscriptionIds.length
-    if (count > maxCopies || count * message.payload.length > maxCopiedBytes) return all
-    const copies = [undefined, ...all.subscriptionIds.toSorted((a, b) => a - b)].flatMap((identifier) => {
-      const own = rows.filter((row) => row.identifier === identifier)
-      return matchOf(own, message, session) ?? []
-    })
-    return copies.length === 1 ? all : { ...all, copies }
+    return matchAmong(this.#rowsOf(message.topic), message, session)
   }
 
   #rowsOf(topic: string): readonly Row[] {
@@ -174,10 +166,27 @@ export class Subscriptions {
   }
 }
 
+/** How a message is sent for these subscriptions, whose filters match its topic. */
+export function matchAmong(
+  rows: readonly Row[],
+  message: Matched,
+  session: { readonly key: string },
+): Match | undefined {
+  const all = matchOf(rows, message, session)
+  if (all === undefined || rows.length === 1 || all.subscriptionIds.length === 0) return all
+  const count = all.subscriptionIds.length
+  if (count > maxCopies || count * message.payload.length > maxCopiedBytes) return all
+  const copies = [undefined, ...all.subscriptionIds.toSorted((a, b) => a - b)].flatMap((identifier) => {
+    const own = rows.filter((row) => row.identifier === identifier)
+    return matchOf(own, message, session) ?? []
+  })
+  return copies.length === 1 ? all : { ...all, copies }
+}
+
 /** The single copy that serves all those of these subscriptions that apply to the message. */
 function matchOf(
   rows: readonly Row[],
-  message: Stored,
+  message: Matched,
   session: { readonly key: string },
 ): Match | undefined {
   let qos = -1

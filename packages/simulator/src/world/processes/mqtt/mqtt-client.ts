@@ -11,6 +11,7 @@ import type { ServerProcess } from '../server-process.js'
 import { Inbound, type Received } from './inbound.js'
 import { initialWindow, Lead, windowDoublesEveryMs } from './lead.js'
 import { Outbound } from './outbound.js'
+import { Prober } from './prober.js'
 import { lineOf, packetsOf } from './wire.js'
 
 export interface MqttWatch {
@@ -59,6 +60,7 @@ export class MqttClient {
   readonly connections: MqttConnection[] = []
   readonly inbound: Inbound
   readonly outbound: Outbound
+  readonly prober: Prober
   /** Descriptions of received packets that were not the expected next step in their packet id's QoS flow. */
   readonly complaints: string[] = []
   /** When the first SUBACK came. */
@@ -92,11 +94,13 @@ export class MqttClient {
       (text) => parts.platform.encodeUtf8(text),
       plan.publishes?.retains ?? plan.retainedTopics !== undefined,
     )
+    this.prober = new Prober(plan.name, parts.platform)
     this.#dial(plan.servers[0]!)
     this.#keepAlive()
     if (plan.publishes !== undefined) this.#keepPublishing(plan.publishes)
     if (plan.switchesEveryMs !== undefined) this.#keepSwitching(plan.switchesEveryMs)
     if (plan.togglesEveryMs !== undefined) this.#keepToggling(plan.togglesEveryMs, false)
+    if (plan.probesEveryMs !== undefined) this.#keepProbing(plan.probesEveryMs)
     if (plan.readingEveryMs !== undefined) this.#keepReading(plan.readingEveryMs)
   }
 
@@ -220,6 +224,7 @@ export class MqttClient {
     const { observers, platform, queue } = this.parts
     observers.mqttReceives(this, packet)
     this.#connection?.lead.received(packet, queue.nowMs)
+    if (this.prober.takes(packet, this.connections.length - 1)) return
     switch (packet.type) {
       case 'connack':
         this.#isOverQuota = false
@@ -336,6 +341,16 @@ export class MqttClient {
     })
   }
 
+  #keepProbing(everyMs: number): void {
+    const { queue } = this.parts
+    queue.after(everyMs, () => {
+      if (!this.isAlive || !this.#isPublishing) return
+      if (this.server !== undefined && this.#isSubscribed)
+        this.#send(...this.prober.round(this.connections.length - 1, queue.nowMs))
+      this.#keepProbing(everyMs)
+    })
+  }
+
   #withholds(message: Received): boolean {
     if (this.plan.withholds !== true || message.qos !== 1) return false
     const alike = this.withheld.filter(({ retain }) => retain === message.retain)
@@ -356,13 +371,15 @@ export class MqttClient {
     })
   }
 
-  #send(packet: mqtt.ClientPacket): void {
+  #send(...packets: mqtt.ClientPacket[]): void {
     const socket = this.#dialler?.socket
     if (socket === undefined || this.#connection === undefined) return
-    if (packet.type === 'pingreq') this.#connection.openPings++
-    this.#connection.lead.sent(packet)
-    this.parts.observers.mqttSends(this, packet)
-    socket.writeLine(lineOf([packet], this.parts.platform))
+    for (const packet of packets) {
+      if (packet.type === 'pingreq') this.#connection.openPings++
+      this.#connection.lead.sent(packet)
+      this.parts.observers.mqttSends(this, packet)
+    }
+    socket.writeLine(lineOf(packets, this.parts.platform))
     socket.flush()
   }
 
