@@ -930,7 +930,7 @@ components:
           required: [expiryMs]
           properties:
             expiryMs: { type: number, description: A duration. 0 for a clean session. }
-            version: { enum: ['3.1.1', '5.0'] }
+            version: { enum: ['3.1', '3.1.1', '5.0'] }
             keepAliveSeconds: { type: number }
             maximumPacketSize: { type: integer }
         will:

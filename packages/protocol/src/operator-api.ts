@@ -146,7 +146,7 @@ export interface MqttReport {
   /** How long the session outlives a connection; 0: it is a clean session. */
   readonly expiryMs: number
   /** The MQTT version. This field and the following ones are absent while the client is not connected. */
-  readonly version?: '3.1.1' | '5.0' | undefined
+  readonly version?: '3.1' | '3.1.1' | '5.0' | undefined
   readonly keepAliveSeconds?: number | undefined
   /** The largest packet that the client accepts. Absent if it has set no limit. */
   readonly maximumPacketSize?: number | undefined

@@ -37,6 +37,8 @@ const acceptWithinMs = 60_000
 /** A client may have given up waiting by then, although the end of its connection has not arrived yet. */
 const lateConnackMs = 1_000
 
+const versionNames = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const
+
 export class Connection implements Requester {
   #connect: Connect | undefined
   connecting: Connecting | undefined
@@ -132,7 +134,7 @@ export class Connection implements Requester {
   get view(): ClientView | undefined {
     const { session, connecting } = this
     if (session === undefined) return undefined
-    const version = this.#connect!.version === 5 ? '5.0' : '3.1.1'
+    const version = versionNames[this.#connect!.version]
     const mqtt = {
       version,
       keepAliveSeconds: this.#keepAliveSeconds,
@@ -358,7 +360,7 @@ export class Connection implements Requester {
         reason: reasons.badAuthenticationMethod,
         info: 'enhanced authentication is not supported',
       })
-    if (version === 4 && clientId === '' && !cleanStart)
+    if (version < 5 && clientId === '' && !cleanStart)
       return this.close({ reason: reasons.badClientId, info: 'a persistent session needs a client id' })
     const isToken = options.outsideAccounts === true && /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(password ?? '')
     const credentials = isToken

@@ -1,4 +1,4 @@
-/** The adapter for MQTT 3.1.1 and 5: routes packets and deliveries to connections, and runs their timers. */
+/** The adapter for MQTT 3.1, 3.1.1 and 5: routes packets and deliveries to connections, and runs their timers. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { Adapter, Reliable } from '../../broker/common/adapter.js'

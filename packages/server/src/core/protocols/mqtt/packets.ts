@@ -19,7 +19,8 @@ export interface ApplicationMessage {
 
 export interface Connect {
   readonly type: 'connect'
-  readonly version: 4 | 5
+  /** 3 is MQTT 3.1, and 4 is 3.1.1. */
+  readonly version: 3 | 4 | 5
   readonly clientId: string
   readonly cleanStart: boolean
   /** In 3.1.1, Infinity without the clean-session flag. */

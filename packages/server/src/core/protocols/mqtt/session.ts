@@ -70,6 +70,7 @@ export class Session implements SendingNeeds {
   /** QoS 0 messages up to here were published while the client was offline. */
   connectedAt: LogIndex
   readonly #isBridge: boolean
+  readonly #hasQuietDenials: boolean
   #progressEntry = noWait
   #logged: LogIndex
   /** Acknowledged messages that a merge has moved, until the stream has passed them. */
@@ -94,7 +95,7 @@ export class Session implements SendingNeeds {
     private readonly needs: MqttNeeds,
     private readonly client: ClientState,
     private readonly holder: Holder,
-    { receiveMaximum, maximumPacketSize = Infinity, isBridge = false }: Connect,
+    { receiveMaximum, maximumPacketSize = Infinity, isBridge = false, version }: Connect,
   ) {
     const { persistent, commit, streams, topicReaders } = needs
     const { key, stamp } = holder
@@ -105,6 +106,8 @@ export class Session implements SendingNeeds {
     }
     this.connectedAt = commit.applied
     this.#isBridge = isBridge
+    // MQTT 3.1 requires a positive SUBACK for a filter that is not authorised.
+    this.#hasQuietDenials = needs.options.limits.hasQuietDenials || version === 3
     this.#logged = progress.mark
     this.#moved = persistent.get(key, 'a')
     this.window = new SendWindow(needs.time, receiveMaximum, needs.options.limits.maxInFlight)
@@ -212,7 +215,7 @@ export class Session implements SendingNeeds {
     let pending = noWait
     let isFull = false
     const position = (): LogIndex => applying() ?? this.needs.commit.applied
-    const { hasQuietDenials } = this.needs.options.limits
+    const hasQuietDenials = this.#hasQuietDenials
     const quietlyDenied: string[] = []
     const store = (filter: string, options: SubscriptionOptions & { keepsFormer?: true }): void => {
       const at = sessionOperations.positionAt(position())

@@ -57,7 +57,7 @@ const urgentTypes: readonly number[] = [4, 5, 7, 12]
 type Subscription = Extract<mqtt.ClientPacket, { type: 'subscribe' }>['subscriptions'][number]
 
 export class Decoder {
-  /** 3 is MQTT 3.1, which is served like 3.1.1. */
+  /** 3 is MQTT 3.1. It calls bits unused that later versions require to be 0, and sets DUP on more packets. */
   version: 3 | 4 | 5 = 4
   maximumPacketSize = Infinity
   /** Topic aliases towards the client, or undefined if it accepts none. */
@@ -197,7 +197,8 @@ export class Decoder {
     if (id !== 0) return { type: 'puback', id, reason: 0 }
     const reader = new PacketReader(bytes, from, end)
     if (type === 3) return this.#publish(reader, flags)
-    if (flags !== (type === 6 || type === 8 || type === 10 ? 2 : 0)) throw malformed('reserved flags are set')
+    if (this.version > 3 && flags !== (type === 6 || type === 8 || type === 10 ? 2 : 0))
+      throw malformed('reserved flags are set')
     const packet = this.#control(type, reader)
     reader.finish()
     return packet
@@ -229,7 +230,7 @@ export class Decoder {
 
   #publish(reader: PacketReader, flags: number): mqtt.ClientPacket {
     const qos = ((flags >> 1) & 3) as mqtt.QoS | 3
-    if (qos === 3 || (qos === 0 && flags >= 8)) throw malformed('invalid QoS or DUP flag')
+    if (qos === 3 || (qos === 0 && flags >= 8 && this.version > 3)) throw malformed('invalid QoS or DUP flag')
     const name = reader.text()
     const id = qos === 0 ? 0 : reader.packetId()
     const { numbers, forwarded: properties } = this.#properties(reader, allowed.publish)
@@ -273,25 +274,28 @@ export class Decoder {
     this.#isBridge = level !== version && version < 5
     const [flags, keepAliveSeconds] = [reader.uint(1), reader.uint(2)]
     const has = (flag: keyof typeof connectFlags): boolean => (flags & connectFlags[flag]) !== 0
-    if (has('reserved')) throw malformed('the reserved flag of CONNECT is set')
-    if (!has('will') && (has('willQos') || has('willRetain')))
+    if (version > 3 && has('reserved')) throw malformed('the reserved flag of CONNECT is set')
+    if (version > 3 && !has('will') && (has('willQos') || has('willRetain')))
       throw malformed('flags of a will without a will')
-    if (version < 5 && has('password') && !has('username')) throw malformed('a password without a user name')
     const clean = has('clean')
     const { numbers } = this.#properties(reader, allowed.connect)
     if (numbers.has(p.authenticationData) && !numbers.has(p.authenticationMethod))
       throw protocolError('authentication data without a method')
     const clientId = reader.text()
     const will = has('will') ? this.#will(reader, flags) : undefined
-    const username = has('username') ? reader.text() : undefined
-    const password = has('password') ? reader.binary().toString() : undefined
+    // In MQTT 3.1, the packet's length takes precedence over these flags.
+    const isGiven = (flag: 'username' | 'password'): boolean => has(flag) && (version > 3 || !reader.isAtEnd)
+    const username = isGiven('username') ? reader.text() : undefined
+    const password = isGiven('password') ? reader.binary().toString() : undefined
+    if (version < 5 && password !== undefined && username === undefined)
+      throw malformed('a password without a user name')
     this.#isConnected = true
     this.maximumPacketSize = numbers.get(p.maximumPacketSize) ?? Infinity
     const aliases = numbers.get(p.topicAliasMaximum) ?? 0
     if (aliases > 0) this.outgoingAliases = new TopicAliases(aliases, this.maximumPacketSize)
     return {
       type: 'connect',
-      version: version === 5 ? 5 : 4,
+      version,
       clientId,
       cleanStart: clean,
       sessionExpirySeconds: version === 5 ? (numbers.get(p.sessionExpiry) ?? 0) : clean ? 0 : Infinity,
@@ -331,7 +335,7 @@ export class Decoder {
   }
 
   #subscription(reader: PacketReader, identifier: number | undefined): Subscription {
-    const [filter, options] = [reader.text(), reader.uint(1)]
+    const [filter, options] = [reader.text(), reader.uint(1) & (this.version === 3 ? 3 : 0xff)]
     const [qos, retainHandling] = [(options & 3) as mqtt.QoS | 3, options >> 4]
     if (qos === 3 || retainHandling > 2 || (this.version < 5 && options > 2))
       throw malformed('invalid subscription options')

@@ -152,8 +152,9 @@ function encodeControl(
   maxPacketBytes: number,
 ): Buffer {
   // A fleet that connects gets these two per device, and before version 5 they are only a few fixed bytes.
+  // MQTT 3.1 has no Session Present: that byte is reserved.
   if (version < 5 && packet.type === 'connack' && packet.reason === reasons.success)
-    return Buffer.from([0x20, 2, Number(packet.sessionPresent === true), 0])
+    return Buffer.from([0x20, 2, Number(version === 4 && packet.sessionPresent === true), 0])
   if (version < 5 && packet.type === 'suback' && packet.reasons.length === 1)
     return Buffer.from([0x90, 3, packet.id >> 8, packet.id & 0xff, Math.min(packet.reasons[0]!, 0x80)])
   const encode = (given: Control): Buffer => {
