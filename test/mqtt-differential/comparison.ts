@@ -82,6 +82,8 @@ export async function compare(target: Target, steps: readonly Step[]): Promise<O
       }
       const seen = players.map(({ lines }) => lines.splice(0))
       const expected = model.expected(seen)
+      // Shared messages are assigned only now, and may have filled a window.
+      if (model.isSpoilt as boolean) break
       for (const client of clients) {
         const [is, should] = [seen, expected].map((lines) => JSON.stringify(inLanes(lines[client]!)))
         if (is !== should)
