@@ -37,7 +37,7 @@ export function createLayers(given: ServerOptions, platform: Platform) {
     random: new Random(options.seed),
     time: { nowMs: 0 },
     turnChanges,
-    turnBudget: new TurnBudget(),
+    turnBudget: new TurnBudget(options.timing.turnUs),
     outbox,
   }
   const host = {} as ReplicationHost

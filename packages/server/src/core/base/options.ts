@@ -69,6 +69,8 @@ export interface GrowthOptions {
 export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 'diskTimeoutMs'> {
   /** The value of `--disk-timeout`. If absent, disk writes have no timeout. */
   readonly diskTimeoutMs?: number
+  /** The estimated CPU time that one turn may spend on work that can wait, in microseconds. Default: 20,000. */
+  readonly turnUs?: number
   /**
    * The minimum timeout for a join or poll, which grows with measured latency and tree depth. A root that fails
    * silently is replaced after the heartbeat timeout plus twice this value: 1.8 s by default. A higher value delays

@@ -18,13 +18,17 @@ export function finish<Result>(steps: Iterator<unknown, Result, void>): Result {
 }
 
 /** A fifth of the limit of 100 ms per turn. The rest is for the turn's input, garbage collection and bad estimates. */
-const turnUs = 20_000
+const defaultTurnUs = 20_000
 /** The speed of reading, encoding and writing messages. Searches count their steps in bytes too. */
 const bytesPerUs = 64
 
 export class TurnBudget {
-  #leftUs = turnUs
+  #leftUs: number
   #hasDeferred = false
+
+  constructor(private readonly turnUs = defaultTurnUs) {
+    this.#leftUs = turnUs
+  }
 
   get isSpent(): boolean {
     return this.#leftUs <= 0
@@ -66,7 +70,7 @@ export class TurnBudget {
   /** Ends a turn. @returns whether work was deferred in it */
   refill(): boolean {
     const hasDeferred = this.#hasDeferred
-    this.#leftUs = turnUs
+    this.#leftUs = this.turnUs
     this.#hasDeferred = false
     return hasDeferred
   }

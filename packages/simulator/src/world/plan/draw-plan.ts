@@ -317,12 +317,15 @@ function withSkewedWallClocks(seed: number, servers: readonly ServerPlan[]): Ser
   )
 }
 
-/** In some runs, the reconnect delay or the delivery interval is set. */
+/**
+ * In some runs, the reconnect delay or the delivery interval is set. In others, a turn's budget is so small that even
+ * the work of a simulated cluster takes several turns.
+ */
 function drawTiming(seed: number): Partial<Timing> {
   const random = new Random(seed ^ 0x71e5)
   if (random.chance(0.07)) return { timeBeforeReconnectMs: 300 }
   if (random.chance(0.07)) return { deliverEveryMs: 40 }
-  return {}
+  return random.chance(0.2) ? { turnUs: random.pick([30, 300]) } : {}
 }
 
 /** In half of the runs, snapshots are split into many parts, as with a hundred thousand users. */

@@ -97,10 +97,12 @@ export class Replays implements LogProjection, SessionListener {
       if ((isFirst || !turnBudget.isSpent) && time.nowMs >= pace.nextMs) {
         const budget = { bytes: clientBytes }
         this.#advance(client, replays, budget)
-        turnBudget.spend(stepUs)
         turnBudget.spendBytes(clientBytes - budget.bytes)
+        // Count only progress as a step, or many replays that wait for history would cause turn after turn.
+        if (replays[0]?.reader.isWaiting === true) continue
+        turnBudget.spend(stepUs)
         isFirst = false
-        if (!this.#canAdvance(client, replays) || replays[0]!.reader.isWaiting) continue
+        if (!this.#canAdvance(client, replays)) continue
         if (++pace.steps > stepsWithoutPause) pace.nextMs = time.nowMs + restMs
       }
       this.nextStepMs = earliest(this.nextStepMs, Math.max(time.nowMs, pace.nextMs))

@@ -28,7 +28,7 @@ interface TopicCount {
 /** @returns false to end the scan */
 type Visitor = (topic: string, timestamp: Timestamp, bytes: number) => boolean
 
-const costsUs = { scan: 100, topic: 5, progress: 20, batch: 4, message: 0.1, byte: 0.002, step: 500 }
+const costsUs = { scan: 100, topic: 5, progress: 20, batch: 4, message: 0.1, byte: 0.002, step: 100 }
 
 export class ByteCount {
   /** Counted messages have gone, or others have appeared among them. The limit's boundary then advances no further. */
