@@ -1,6 +1,7 @@
 /** The history writer's list of MQTT sessions with a backlog is maintained incrementally. */
 import test from 'ava'
 import { asEpoch, asPublisherId } from '@jwp/protocol'
+import { TurnBudget } from '#dist/core/base/turn-budget.js'
 import { PendingFilters } from '#dist/core/broker/history/eviction/pending-filters.js'
 import { PendingSessions } from '#dist/core/broker/history/eviction/pending-sessions.js'
 import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
@@ -102,4 +103,18 @@ test("when a server's watermark moves, the history writer examines only the sess
   sessions.update(end)
   t.false(filters.has('t/k7'))
   t.deepEqual([...visited], ['k7'])
+})
+
+test('the history writer lists many sessions over several turns, and misses no change in between', (t) => {
+  const { filters, sessions, log, connect, last } = fixture()
+  for (let k = 0; k < 4_000; k++) connect(0, `k${k}`)
+  const [budget, listed] = [new TurnBudget(), [0]]
+  for (; !sessions.prepare(last(), budget); budget.refill()) {
+    listed.push([...filters.keys()].length)
+    log(0, { key: 'k0', stamp: 1, does: 'end', expiryMs: 0, keepsWill: false })
+    connect(0, `late${listed.length}`)
+  }
+  t.true(listed.length > 2 && listed.every((count, k) => count - (listed[k - 1] ?? 0) <= 1_500))
+  sessions.update(last())
+  t.deepEqual([filters.has('t/k0'), filters.has('t/late2'), filters.has('t/k3999')], [false, true, true])
 })

@@ -4,10 +4,13 @@
  */
 import type { LogIndex } from '@jwp/protocol'
 import { DeadlineQueue } from '../../../base/deadline-queue.js'
+import { finish, type Steps, type TurnBudget } from '../../../base/turn-budget.js'
 import type { PersistentSessions } from '../../mqtt-sessions/persistent-sessions.js'
 import type { PendingFilters } from './pending-filters.js'
 
 type Table = Pick<PersistentSessions, 'all' | 'get' | 'markOf' | 'onPending' | 'pendingOf' | 'sessions'>
+
+const [stepVisits, visitUs] = [128, 15]
 
 export class PendingSessions {
   /** The sessions that have changed since the last update, or undefined if any may have. */
@@ -25,6 +28,7 @@ export class PendingSessions {
    */
   #passed = new Map<string, LogIndex>()
   #upTo: LogIndex = 0
+  #unfinished: Steps<void> | undefined
 
   constructor(
     private readonly table: Table,
@@ -39,8 +43,26 @@ export class PendingSessions {
 
   /** Lists the filters of the sessions that may wait for messages up to this index. */
   update(upTo: LogIndex): void {
-    for (const key of this.#takeChanged(upTo)) this.#visit(key, upTo)
-    for (const key of this.#ahead.takeDue(upTo - 1)) this.#visit(key, upTo)
+    if (this.#unfinished !== undefined) finish(this.#unfinished)
+    this.#unfinished = undefined
+    finish(this.#visitAll(upTo))
+  }
+
+  /** Does the work of `update` in advance, as far as the budget allows. @returns whether `update` has little left to do */
+  prepare(upTo: LogIndex, budget: Pick<TurnBudget, 'run'>): boolean {
+    if (budget.run((this.#unfinished ??= this.#visitAll(upTo))).done !== true) return false
+    this.#unfinished = undefined
+    return true
+  }
+
+  *#visitAll(upTo: LogIndex): Steps<void> {
+    const changed = this.#takeChanged(upTo)
+    let visits = 0
+    for (const keys of [() => changed, () => this.#ahead.takeDue(upTo - 1)])
+      for (const key of keys()) {
+        this.#visit(key, upTo)
+        if (++visits % stepVisits === 0) yield stepVisits * visitUs
+      }
   }
 
   #takeChanged(upTo: LogIndex): Iterable<string> {

@@ -100,6 +100,7 @@ export class ExpiryMarks {
         timestamp: range.timestamp,
       })
     }
+    if (named.index === 0 && named.timestamp === 0) return origin
     return earlier(named, this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter))
   }
 

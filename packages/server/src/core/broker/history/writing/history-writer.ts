@@ -51,6 +51,7 @@ export class HistoryWriter implements LogProjection {
   readonly #users: PendingUsers
   /** The missing history ranges that have already been reported to the operator. */
   #reported: readonly Range[] = []
+  #sessionsUpTo: LogIndex = 0
   #nextHolesMs = 0
   #nextCountMs = 0
   #nextExpiryMs = 0
@@ -114,7 +115,7 @@ export class HistoryWriter implements LogProjection {
       () => this.#rules(),
       () => [...log.mixedRunsBetween(log.base + 1, upTo)].reduce((sum, run) => sum + run.byteLength, 0),
     )
-    if (this.isBusy) return covered
+    if (this.isBusy || !this.#prepare(upTo)) return covered
     const admission = new Admission(this.needs, this.#rules(upTo, old), this.#eviction, this.#removals)
     // Eviction runs only after the write, so the write must fit in the space that is free now.
     const maxBytes = storedHistory.topics.bytes + storedHistory.store.spareBytes * maxWriteShare
@@ -132,12 +133,15 @@ export class HistoryWriter implements LogProjection {
     if (time.nowMs >= Math.min(this.#nextCountMs, history.policyEnds.nextMs ?? Infinity))
       this.#advanceByteLimits()
     if (storedHistory.isWriting) return
+    const isExpiryDue = this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs
+    const needsRules = storedHistory.topics.all.size > 0 && (isExpiryDue || this.#eviction.isDue)
+    if (needsRules && !this.#prepare(log.base)) return
     this.#eviction.watchDisk(() => this.#rules())
     if (time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
     if (this.#eviction.isDue) this.#eviction.makeRoom(this.#rules())
     else if (storedHistory.topics.all.size === 0) this.#finishEnforcing()
     else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
-    else if (this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs) this.#expire()
+    else if (isExpiryDue) this.#expire()
     const areAgesDue =
       time.nowMs >= this.#nextAgesMs && (storedHistory.ages.newest !== this.#storedAge || this.#areAgesStale)
     const isDue = areAgesDue || lossLedger.revision !== this.#storedLosses
@@ -302,8 +306,8 @@ export class HistoryWriter implements LogProjection {
     const { storedHistory } = this.needs
     const { cutoffFloors, policyEnds } = this.needs.history
     storedHistory.forgotten.addPolicies()
-    const end = storedHistory.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    this.#sessions.update(end)
+    const end = this.#endFrom(upTo)
+    this.#sessions.update(this.#listedUpTo(end))
     const rules = new Rules(
       this.needs,
       storedHistory.ages,
@@ -316,6 +320,20 @@ export class HistoryWriter implements LogProjection {
     )
     storedHistory.forgotten.trackOnly(this.#durable)
     return rules
+  }
+
+  #endFrom(upTo: LogIndex): LogIndex {
+    return this.needs.storedHistory.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
+  }
+
+  /** Listing too many sessions does no harm, whereas going back would visit all of them. */
+  #listedUpTo(end: LogIndex): LogIndex {
+    return (this.#sessionsUpTo = Math.max(end, Math.min(this.#sessionsUpTo, this.needs.log.last)))
+  }
+
+  /** After a start, or when a fleet goes offline, the rules need many sessions to be visited. That takes several turns. */
+  #prepare(upTo: LogIndex): boolean {
+    return this.#sessions.prepare(this.#listedUpTo(this.#endFrom(upTo)), this.needs.turnBudget)
   }
 
   /** Splits a log range into batches. A batch's slices may mix topics and publishers. */
