@@ -204,7 +204,10 @@ export class ByteCount {
           costUs = 0
           if (!(isValid = revision === this.needs.revision())) break
         }
-        costUs += run === undefined ? costsUs.progress : costsUs.batch + run.byteLength * costsUs.byte
+        costUs +=
+          found.run === undefined
+            ? (found.costUs ?? costsUs.progress)
+            : costsUs.batch + found.run.byteLength * costsUs.byte
         for (let k = isBackward ? (run?.count ?? 0) - 1 : 0; run && k >= 0 && k < run.count; k += sign) {
           position = run.firstTimestamp + k
           costUs += costsUs.message
