@@ -21,8 +21,6 @@ export const disturbances = {
 }
 export type Disturbance = keyof typeof disturbances
 
-const longRestMs = 600_000
-
 export interface Result extends ProbeReport {
   /** Why the figures are incomplete. */
   readonly trouble?: string | undefined
@@ -57,7 +55,7 @@ export class Bench {
     await fill(this.#stage)
     // The fleet catches up here, so that it need not after every restore.
     const fleet = await connectFleet(this.#stage)
-    await servers.rest(longRestMs)
+    await servers.rest(limitMs)
     for (const device of fleet) device.close()
     await servers.rest()
     await servers.save(this.#copy)
@@ -68,14 +66,12 @@ export class Bench {
     const stage = this.#stage
     const { servers } = stage
     await this.#reset()
-    const act = async (): Promise<undefined> => {
-      await row.prepare?.(stage)
-      await servers.rest()
-      await disturbances[after](stage)
-      await servers.ask(this.options.profile ? 'begin-profile' : 'begin')
-      await row.run(stage)
-    }
-    const failure = await withinLimit(act()).catch(
+    await withinLimit(row.prepare?.(stage))
+    await servers.rest()
+    await disturbances[after](stage)
+    await servers.ask(this.options.profile ? 'begin-profile' : 'begin')
+    const failure = await withinLimit(row.run(stage)).then(
+      () => undefined,
       (error: Error) => `failed: ${error.message.replace(/\s+/g, ' ')}`,
     )
     const isAtRest = await servers.rest()
@@ -102,13 +98,13 @@ export class Bench {
       for (const device of this.#fleet) device.close()
       await servers.start(this.#copy)
       this.#fleet = await connectFleet(this.#stage)
-      await servers.rest(longRestMs)
+      await servers.rest(limitMs)
     }
     await until(() => this.#fleet.every((device) => device.isConnected), 'the fleet is connected', limitMs)
   }
 }
 
-function withinLimit<Value>(work: Promise<Value>): Promise<Value> {
+function withinLimit(work: Promise<unknown> = Promise.resolve()): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`no answer within ${limitMs / 1_000} s`)), limitMs)
     void work.then(resolve, reject).finally(() => clearTimeout(timer))

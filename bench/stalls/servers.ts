@@ -10,7 +10,7 @@ import { isHealthy, jwpFile, pause, statusOf, until } from '../processes.js'
 import type { ProbeReport, ProbeRequest } from './probe.js'
 
 export const operatorToken = 'the-operator-token-of-the-bench'
-export const limitMs = 120_000
+export const limitMs = 300_000
 /** The servers are at rest once they use less than this share of a core together. */
 const restingShare = 0.08
 
@@ -123,7 +123,7 @@ export class Servers {
   }
 
   /** Waits until the work that a request has left behind is done. @returns false if it goes on */
-  async rest(withinMs = limitMs): Promise<boolean> {
+  async rest(withinMs = 60_000): Promise<boolean> {
     const totalMs = async (): Promise<number> =>
       (await this.ask('read')).reduce((sum, report) => sum + report.totalMs, 0)
     for (

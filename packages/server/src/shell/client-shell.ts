@@ -5,6 +5,7 @@ import { encodeJsonLines, type ServerEffectOf, type ServerInput } from '@jwp/ser
 import { addressGroup, type AddressRanges } from '@jwp/transport'
 import { BufferWatch } from './buffer-watch.js'
 import type { ClientConnection } from './client-connection.js'
+import { CloseShare } from './close-share.js'
 import { certificateForCore } from './accounts/client-ca.js'
 import { PacedReader, type Pausable } from './paced-reader.js'
 import { nodePlatform } from './platform.js'
@@ -18,7 +19,8 @@ export class ClientShell {
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
   readonly #buffer = new WriteBuffer()
-  readonly writes = new WriteShare()
+  readonly #writes = new WriteShare()
+  readonly #closes: CloseShare
   readonly buffers: BufferWatch
   #maxRate: number | undefined
   #next = 1
@@ -41,7 +43,13 @@ export class ClientShell {
     bufferBytes = Infinity,
   ) {
     this.buffers = new BufferWatch(this.#connections, bufferBytes, handle)
+    this.#closes = new CloseShare(handle)
     this.#maxRate = maxRate
+  }
+
+  turnEnded(): void {
+    this.#writes.turnEnded()
+    this.#closes.turnEnded()
   }
 
   /** Sets the rate limit for clients that connect from now on. */
@@ -92,10 +100,10 @@ export class ClientShell {
         }
       connection.onGarbled = (info) => this.handle({ type: 'client-garbled', client, info })
     }
-    connection.onEnded = () => this.handle({ type: 'client-ended', client })
+    connection.onEnded = () => this.#closes.report({ type: 'client-ended', client })
     connection.onClosed = (isReset) => {
       this.#readers.delete(client)
-      if (this.#connections.delete(client)) this.handle({ type: 'client-closed', client, isReset })
+      if (this.#connections.delete(client)) this.#closes.report({ type: 'client-closed', client, isReset })
     }
     connection.onBlocked = () => this.handle({ type: 'client-blocked', client })
     connection.onDrained = () => this.handle({ type: 'client-drained', client })
@@ -168,7 +176,7 @@ export class ClientShell {
       else {
         lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
         if (unsentBytes > 0) lines = this.#buffer.copyOut(lines)
-        this.writes.admit(connection)
+        this.#writes.admit(connection)
         connection.write(lines)
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length
@@ -183,7 +191,7 @@ export class ClientShell {
     this.#readers.get(client)?.discard()
     this.#readers.delete(client)
     if (connection === undefined) return
-    connection.onOver = (isReset) => this.handle({ type: 'client-closed', client, isReset })
+    connection.onOver = (isReset) => this.#closes.report({ type: 'client-closed', client, isReset })
     if (dropsUnsent && connection.destroy !== undefined) connection.destroy()
     else connection.close()
   }

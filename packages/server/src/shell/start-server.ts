@@ -365,7 +365,7 @@ class ServerShell implements RunningServer {
         beforeTick: () => {
           this.#links.reportProgress()
         },
-        turnEnded: () => this.#clients.writes.turnEnded(),
+        turnEnded: () => this.#clients.turnEnded(),
         flushLinks: () => {
           this.#links.flush()
         },

@@ -6,7 +6,7 @@
 import { setImmediate } from 'node:timers/promises'
 
 /** How long an urgent checkpoint works in one turn. Heartbeats wait meanwhile. */
-const sliceMs = 50
+const sliceMs = 20
 
 export class CheckpointPace {
   /** Whether a write is waiting for the checkpoint. */
