@@ -170,14 +170,18 @@ test('turn work: a count of jobs is exact although jobs arrive and leave the log
   t.like(finish(lone.core.queries.groups()), [{ lag: published / 2 }, { lag: published / 2 }])
 })
 
-test('turn work: a large lease becomes dead letters over several turns', (t) => {
-  const { lone, turnsOf, publish, say, join } = withGroups(1)
+test('turn work: a large lease becomes dead letters over several turns, and they are searched so too', (t) => {
+  const { lone, turnsOf, publish, say, join, purge } = withGroups(1)
+  const withoutLetters = turnsOf(() => purge('other')).length
   say({ ...join(1, 3_000), maxAttempts: 1 })
   publish(3_000, () => ({ topic: 'jobs/1/x' }))
   const first = say().find(({ command }) => command === 'JOBS')!['first'] as number
   const turns = turnsOf(() => say({ command: 'SETTLE', id: 1, failed: range(3_000).map((k) => first + k) }))
   t.true(most(turns, 'applied') < 1_500, String(most(turns, 'applied')))
   t.like(lone.core.groups()[1], { deadLetters: 3_000, lag: 0, inFlight: 0 })
+  // After any purge, the root searches all dead letters for those of purged jobs.
+  const withLetters = turnsOf(() => purge('other')).length
+  t.true(withLetters > withoutLetters, `${withLetters} and ${withoutLetters}`)
 })
 
 test('turn work: a backup arranges its tables in steps, and has them as of its start', (t) => {

@@ -1,8 +1,8 @@
 /** Spreads the ends of thousands of connections over turns. They come at once when a proxy restarts, for example. */
 import type { ServerInput } from '@jwp/server/core'
 
-/** Each takes about 20 µs. A turn handles this many at once, and as many that have waited. */
-export const closesPerTurn = 512
+/** Each takes about 40 µs. A turn handles this many at once, and as many that have waited. */
+export const closesPerTurn = 256
 
 export class CloseShare {
   #closes = 0

@@ -90,13 +90,14 @@ export class Dispatcher {
   flush(): void {
     const { groups, time, log, permissions, turnBudget } = this.needs
     if (groups.all.size + this.#timers.size + this.#changed.size === 0 || !this.#isReady) return
+    // Jobs wait for this search, or a purged dead letter could be retried.
+    if (!this.#lateDeadLetters.purge()) return
     const isSweep = time.nowMs >= this.#sweepMs
     if (isSweep) this.#sweepMs = time.nowMs + sweepEveryMs
     if (isSweep) for (const id of groups.all.keys()) this.#toSweep.add(id)
     if (isSweep || this.#term !== log.lastEpoch || this.#rules !== permissions.now)
       for (const id of groups.all.keys()) this.#changed.add(id)
     if (this.#term !== log.lastEpoch) [this.#absentMs, this.#recorded] = [new WeakMap(), new WeakMap()]
-    this.#lateDeadLetters.purge()
     if (time.nowMs >= this.#lossesMs) {
       for (const { id, row } of groups.all.values()) if (this.#mayHaveLosses(row)) this.#toCheck.add(id)
       for (const id of this.#toCheck) this.#changed.add(id)

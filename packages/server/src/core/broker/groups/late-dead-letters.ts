@@ -4,11 +4,16 @@
  * It also misses a dead letter whose topic omits the original topic for being too long. The root finds both kinds.
  */
 import { filterMatches, type LogIndex, type LogRun, type PurgeBody, type Timestamp } from '@jwp/protocol'
+import type { Steps } from '../../base/turn-budget.js'
 import type { Slice } from '../history/values/chunks.js'
 import type { GroupParts } from './parts.js'
 import { deadFilterOf } from './rows.js'
 
+/** The search budget of one step, and the cost of examining a dead letter. */
+const [stepBytes, letterUs] = [32_768, 10]
+
 export class LateDeadLetters {
+  #search: { readonly purges: string; readonly steps: Steps<void> } | undefined
   #purges = ''
   #deadRevision = 0
   #checkedUpTo = 0
@@ -22,21 +27,35 @@ export class LateDeadLetters {
 
   /**
    * Purges the dead letters of purged jobs. Call at the root, once the dead letters that it has published are applied.
+   * @returns false if the search continues in the next turn
    */
-  purge(): void {
-    const { policies, groups, log, commit, ownEntries } = this.needs
+  purge(): boolean {
+    const { policies, groups, log, turnBudget } = this.needs
     const purges = `${policies.version} ${log.lastEpoch}`
-    if (this.#unapplied > 0) return
-    if (purges === this.#purges && groups.deadRevision === this.#deadRevision) return
+    if (this.#unapplied > 0) return true
+    if (purges === this.#purges && groups.deadRevision === this.#deadRevision) return true
+    if (this.#search?.purges !== purges) this.#search = { purges, steps: this.#searchFor(purges) }
+    if (turnBudget.run(this.#search.steps).done !== true) return false
+    this.#search = undefined
+    return true
+  }
+
+  /** Publishes only in its last step, so that it can be abandoned. */
+  *#searchFor(purges: string): Steps<void> {
+    const { groups, log, commit, ownEntries } = this.needs
+    const [{ base }, { applied }, { deadRevision }] = [log, commit, groups]
     const late = new Map<string, Timestamp>()
     const isNew = purges !== this.#purges
-    if (isNew) this.#find(late, '$dead/+', 0, log.base)
-    this.#find(late, '$dead/#', Math.max(log.base, isNew ? 0 : this.#checkedUpTo), commit.applied)
+    if (isNew) yield* this.#find(late, '$dead/+', 0, base)
+    yield* this.#find(late, '$dead/#', Math.max(base, isNew ? 0 : this.#checkedUpTo), applied)
+    const survivors = new Map<string, Uint8Array[]>()
+    for (const [topic, before] of late) survivors.set(topic, yield* this.#survivorsOn(topic, before))
     this.#purges = purges
-    this.#deadRevision = groups.deadRevision
-    this.#checkedUpTo = commit.applied
+    this.#deadRevision = deadRevision
+    this.#checkedUpTo = applied
     for (const [filter, before] of late) {
-      this.#republishOthers(filter, before)
+      for (const body of survivors.get(filter)!)
+        ownEntries.publishActivity({ body, topic: filter, retain: undefined })
       this.#unapplied++
       ownEntries.publishJson('purge', { filter, before } satisfies PurgeBody, () => this.#unapplied--)
     }
@@ -46,17 +65,18 @@ export class LateDeadLetters {
    * Finds the dead letters of purged jobs in a log range.
    * @param late receives the timestamp of the newest such dead letter, by topic
    */
-  #find(late: Map<string, Timestamp>, filter: string, start: LogIndex, end: LogIndex): void {
-    for (const { run } of this.#letters(filter, start, end))
+  #find(late: Map<string, Timestamp>, filter: string, start: LogIndex, end: LogIndex): Steps<void> {
+    return this.#eachLetter(filter, start, end, ({ run }) => {
       if (this.#isPurged(run)) late.set(run.topic!, run.firstTimestamp)
+    })
   }
 
   /**
-   * Republishes the dead letters that must survive, since purging one dead letter removes all earlier ones on its
+   * Finds the dead letters that must be published again, since purging one dead letter removes all earlier ones on its
    * topic. Those that have already been retried are left out.
    */
-  #republishOthers(topic: string, before: Timestamp): void {
-    const { groups, commit, ownEntries } = this.needs
+  *#survivorsOn(topic: string, before: Timestamp): Steps<Uint8Array[]> {
+    const { groups, commit } = this.needs
     const named = [...groups.all.values()].filter(
       ({ row }) => row.maxAttempts > 0 && filterMatches(deadFilterOf(row), topic),
     )
@@ -64,11 +84,12 @@ export class LateDeadLetters {
     const leased = new Set(
       named.flatMap(({ leases }) => [...leases.values()].flatMap(({ indexes }) => indexes)),
     )
-    for (const { run, index } of this.#letters(topic, 0, commit.applied)) {
-      if (run.firstTimestamp > before) return
-      if (!this.#isPurged(run) && (index > retriedUpTo || leased.has(index)))
-        ownEntries.publishActivity({ body: run.bodyAt(0), topic, retain: undefined })
-    }
+    const bodies: Uint8Array[] = []
+    yield* this.#eachLetter(topic, 0, commit.applied, ({ run, index }) => {
+      if (run.firstTimestamp <= before && !this.#isPurged(run) && (index > retriedUpTo || leased.has(index)))
+        bodies.push(run.bodyAt(0))
+    })
+    return bodies
   }
 
   #isPurged(letter: LogRun): boolean {
@@ -76,16 +97,25 @@ export class LateDeadLetters {
     return original !== undefined && original.timestamp <= this.needs.policies.purgedUpTo(original.topic)
   }
 
-  /** Yields the matching dead letters, one per slice. */
-  *#letters(filter: string, start: LogIndex, end: LogIndex): Generator<Slice> {
-    const reader = this.needs.openReader({
+  /** Visits the matching dead letters, one per slice. */
+  *#eachLetter(filter: string, start: LogIndex, end: LogIndex, visit: (letter: Slice) => void): Steps<void> {
+    const { openReader, turnBudget } = this.needs
+    const request = {
       filters: [filter],
       broadcasts: false,
-      start,
       end,
       asks: 'none',
       includesExpired: true,
-    })
-    for (let slice; (slice = reader.next({ bytes: Infinity }, 1));) yield slice
+    } as const
+    for (let position = start; ;) {
+      // Each step has its own reader, since the log may have moved on.
+      const [reader, budget] = [openReader({ ...request, start: position }), { bytes: stepBytes }]
+      let count = 0
+      for (let slice; budget.bytes > 0 && (slice = reader.next(budget, 1)); count++) visit(slice)
+      turnBudget.spendBytes(stepBytes - budget.bytes)
+      if (reader.isDone || reader.position === position) return
+      position = reader.position
+      yield count * letterUs
+    }
   }
 }
