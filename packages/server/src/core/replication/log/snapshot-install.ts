@@ -78,7 +78,8 @@ export class SnapshotInstall implements TreeListener {
   /** @throws RangeError if the part is unexpected */
   partReceived(message: ServerMessageOf<'SNAPSHOT_PART'>): void {
     this.#assertExpected()
-    this.#intake.add(message)
+    // Validate each part as it arrives, so that the turn that installs the snapshot need not.
+    this.#intake.add(this.needs.host.tables.checked(message))
   }
 
   /** @throws RangeError if the snapshot is unexpected or incomplete */
@@ -86,7 +87,7 @@ export class SnapshotInstall implements TreeListener {
     this.#assertExpected()
     if (lineageEnd(message.lineage) !== message.index)
       throw new RangeError('SNAPSHOT ends elsewhere than its lineage')
-    const snapshot = this.needs.host.tables.checked(this.#intake.complete(message))
+    const snapshot = this.#intake.complete(this.needs.host.tables.checked(message))
     this.#isDue = false
     this.#hasLogBegun = true
     this.#install(snapshot)
