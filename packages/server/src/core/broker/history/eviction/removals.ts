@@ -15,7 +15,7 @@ import type { TopicRow } from '../storage/topic-rows.js'
 /** The most series to process per step, to keep turns short. Reading one counts as `readCost`. */
 const maxSeries = 2_048
 const readCost = 8
-const seriesUs = 5
+const seriesUs = 20
 /** A step may process this many even if the turn's budget is spent. */
 const minSeries = 256
 /** This many stretches of a series cost about as much as the series itself. */
