@@ -85,7 +85,7 @@ const lineOf = (name: string, after: string, cells: readonly string[]): string =
 function print({ name }: Row, after: Disturbance, results: readonly Result[]): boolean {
   const cells = results.flatMap(({ longestMs, totalMs }) => [longestMs.toFixed(0), totalMs.toFixed(0)])
   const ownMs = Math.max(...results.map(({ longestOwnMs }) => longestOwnMs))
-  const stall = ownMs > turnLimitMs ? 'STALL' : `FULL GC (other turns: ${ownMs.toFixed(0)})`
+  const stall = ownMs > turnLimitMs ? 'STALL' : `STALL, with a full GC (turns without: ${ownMs.toFixed(0)})`
   const remarks = [
     ...(results.some(({ longestMs }) => longestMs > turnLimitMs) ? [stall] : []),
     ...new Set(results.flatMap(({ trouble }) => trouble ?? [])),
