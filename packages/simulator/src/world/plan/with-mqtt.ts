@@ -120,8 +120,6 @@ export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   return {
     ...plan,
     mqttClients: [...plan.mqttClients!, ...added],
-    // Without acknowledgements, a window needs several doublings of 3 s each to take a whole backlog.
-    healWithinMs: (kind === 'withholder' ? 2 : 1) * plan.healWithinMs,
     faults: [...plan.faults, ...drawMqttFaults(random, added, plan.harmMs, mayCrash)].sort(
       (a, b) => a.atMs - b.atMs,
     ),
