@@ -1,6 +1,7 @@
 /** Presence delivery: a client gets the online list, and then each later change once. */
 import test from 'ava'
 import { asClientId, asPublisherId, LogRun, type ClientId, type Lineage, type LogEntry } from '@jwp/protocol'
+import { TurnBudget } from '#dist/core/base/turn-budget.js'
 import { FanOut } from '#dist/core/broker/delivery/fan-out.js'
 import type { ClientEvent, StreamNotice } from '#dist/core/broker/common/client-events.js'
 import { JsonOutput } from '#dist/core/protocols/json-lines/json-output.js'
@@ -50,6 +51,7 @@ class Fixture {
     }
     const { options } = new ComponentFixture({ timing: { deliverEveryMs: 0 } })
     const time = { nowMs: 0 }
+    const turnBudget = new TurnBudget()
     const clientWindows = new ClientWindows()
     const commit = {
       get applied() {
@@ -95,7 +97,7 @@ class Fixture {
     this.cuts = new StreamTruncation(partial({ streams, log, outbox }))
     const reader = new StreamReader(
       partial({
-        ...{ log, streams, writer, control, gaps, sessions, outbox },
+        ...{ log, streams, writer, control, gaps, sessions, outbox, turnBudget },
         ...emptyHistory(log),
         topicReaders: { of: () => [], filtersOf: () => new Set() },
         readingRights: { begin: () => undefined, among: (takers) => takers },
@@ -103,7 +105,9 @@ class Fixture {
       }),
     )
     const replays = { count: 0, nextStepMs: undefined, flush: () => undefined }
-    this.#fanOut = new FanOut(partial({ log, time, options, commit, streams, replays, reader, control }))
+    this.#fanOut = new FanOut(
+      partial({ log, time, options, commit, streams, replays, reader, control, turnBudget }),
+    )
   }
 
   take(): string[] {

@@ -31,7 +31,6 @@ export const mqttOptions = defineOptions({
     flag: 'mqtt-max-inflight',
     kind: count('messages'),
     default: 1_024,
-    min: 1,
     max: 1_024,
     env: 'JWP_MQTT_MAX_INFLIGHT',
     group: groups.clients,
