@@ -105,20 +105,22 @@ export class PastDelivery extends StreamChecker {
     const counter = this.run.coverage.of('a replay is complete and in order', 'messages')
     const had = new Set(late.got.filter(({ past }) => past !== 'retained').map(({ key }) => key))
     const replayedBefore = late.begunBefore ?? Infinity
+    // An index of an abandoned branch says nothing about the ACLs at that index of the final log.
+    const start = this.startOf(late.since)
     let wasReplayedWhileRulesChanged = false as boolean
     const isDue = (index: number): boolean => {
       const { topic, key } = entries[index - 1]!
       if (!isRoom(topic) || !isSubscribedTo(late, topic!)) return false
       // Replays are filtered only by the current ACLs. After a failover, the new server replays messages that the old
       // one would have sent live.
-      const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
+      const mayBeReplayed = index <= start || (late.asked > 1 && index <= replayedBefore)
       if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
-      const from = mayBeReplayed ? late.since.index : index
+      const from = mayBeReplayed ? start : index
       // After a reconnect, the repeated replay ends at the client's log position, and the remaining messages arrive
       // live. So any ACL change logged before the client reached such a message may apply to it.
-      const passed = index <= late.since.index && late.asked === 1 ? 0 : reader.orderedWhenPassing(index)
+      const passed = index <= start && late.asked === 1 ? 0 : reader.orderedWhenPassing(index)
       const verdict = rules.verdictWithin(topic!, from, Math.max(passed, mayBeReplayed ? replayedBefore : 0))
-      wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index
+      wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= start
       if (!had.has(key) && passed > 0 && rules.wasDeniedApart(index, reader.orderedWhenFirstPassing(index)))
         return false
       return verdict === 'changed' ? had.has(key) : verdict === 'allowed'
@@ -134,7 +136,7 @@ export class PastDelivery extends StreamChecker {
       if (!late.hasEnded || had.has(key)) counter.checksUnless(excuse)
       if (excuse !== undefined) continue
       due.push(key)
-      if (index > late.since.index) continue
+      if (index > start) continue
       dueBefore++
       this.replayed++
     }
