@@ -207,7 +207,8 @@ test('load balancing does not redirect a resuming client a second time, even if 
   server.join(1)
   server.receiveLoads(idle, 1)
   t.false(server.resumeSession(2).some(isDial))
-  t.true(server.resumeSession(3).some(isDial), 'only one client was redirected here')
+  t.false(server.resumeSession(3).some(isDial), 'either of the two may be the redirected client')
+  t.true(server.join(4).some(isDial), 'a client without a session is still redirected')
 })
 
 test('a slot promised to a redirected client expires', (t) => {

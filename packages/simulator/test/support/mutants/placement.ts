@@ -19,7 +19,7 @@ export const placementMutants: readonly Mutant[] = [
   {
     title: 'a redirected client with a session is redirected again if its reserved slot was taken',
     file: 'server/dist/core/broker/placement/balance.js',
-    from: 'isResuming && this.#expected.resumed()',
+    from: 'isResuming && this.#expected.mayArrive',
     to: 'false',
     in: 'new-clients-take-the-slot-reserved-for-a-redirected-client.json',
   },

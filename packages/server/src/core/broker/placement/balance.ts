@@ -90,10 +90,10 @@ export class Balance implements LinkOwner {
 
   /** @param isResuming the client resumes a session, as redirected clients do */
   arrived(client: ClientState, { isResuming }: { readonly isResuming: boolean }): void {
-    const wasSent = isResuming && this.#expected.resumed()
+    const mayHaveBeenSent = isResuming && this.#expected.mayArrive
     if (
       !this.#usedReservation.delete(client) &&
-      !wasSent &&
+      !mayHaveBeenSent &&
       this.#isActive &&
       client.capabilities.followsRedirects
     )

@@ -2,10 +2,9 @@
  * Expiring reservations for clients that are being redirected here. They count as load; otherwise several servers could
  * flood this one with clients at once.
  *
- * Redirected clients cannot be identified, so any login uses up a reservation, even an unrelated one. A second count is
- * used up only by resumed sessions, so that a redirected client whose reservation was taken is not redirected again.
+ * Redirected clients cannot be identified, so any login uses up a reservation, even an unrelated one. After an
+ * outage the unrelated clients resume sessions too, so counting resumed sessions would not find the redirected ones.
  */
-import { earliest } from '../../base/earliest.js'
 import type { CommonParts } from '../common/parts.js'
 
 type ExpectedClientsNeeds = Pick<CommonParts, 'time'>
@@ -14,7 +13,8 @@ const expectedForMs = 2_000
 
 export class ExpectedClients {
   readonly #slots = new Reservations()
-  readonly #sessions = new Reservations()
+  /** When the newest reservation expires, or would have if no login had used it. */
+  #untilMs = -Infinity
 
   constructor(private readonly needs: ExpectedClientsNeeds) {}
 
@@ -22,10 +22,14 @@ export class ExpectedClients {
     return this.#slots.count
   }
 
+  /** Whether a redirected client may still arrive, even if other clients have taken all reserved slots. */
+  get mayArrive(): boolean {
+    return this.needs.time.nowMs < this.#untilMs
+  }
+
   add(count: number): void {
-    const untilMs = this.needs.time.nowMs + expectedForMs
-    this.#slots.add(count, untilMs)
-    this.#sessions.add(count, untilMs)
+    this.#untilMs = this.needs.time.nowMs + expectedForMs
+    this.#slots.add(count, this.#untilMs)
   }
 
   /**
@@ -36,22 +40,12 @@ export class ExpectedClients {
     return this.#slots.take()
   }
 
-  /**
-   * Call when a session resumes.
-   * @returns whether one was expected, even if another client took its slot
-   */
-  resumed(): boolean {
-    return this.#sessions.take()
-  }
-
   tick(): void {
-    const { nowMs } = this.needs.time
-    this.#slots.forget(nowMs)
-    this.#sessions.forget(nowMs)
+    this.#slots.forget(this.needs.time.nowMs)
   }
 
   nextDeadlineMs(): number | undefined {
-    return earliest(this.#slots.nextDeadlineMs(), this.#sessions.nextDeadlineMs())
+    return this.#slots.nextDeadlineMs()
   }
 }
 
