@@ -7,6 +7,8 @@ import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
 import { StreamChecker } from './stream-checker.js'
 
+const deniedApart = 'an abandoned branch had denied the topic before the delivery'
+
 export class ReadingRightsChecker extends StreamChecker {
   /** How many messages were checked for being delivered (`allowed`), and for being withheld (`forbidden`). */
   allowed = 0
@@ -36,11 +38,12 @@ export class ReadingRightsChecker extends StreamChecker {
     for (const { key } of got) had.set(key, (had.get(key) ?? 0) + 1)
     for (let index = this.startOf(since) + 1; index <= log.entries.length; index++) {
       const { topic, key } = log.entries[index - 1]!
-      if (!isRoom(topic) || !counter.checksUnless(excuses.of(key, index))) continue
+      if (!isRoom(topic)) continue
+      const isDeniedApart =
+        !had.has(key) && rules.wasDeniedApart(index, reader.orderedWhenFirstPassing(index))
+      if (!counter.checksUnless(excuses.of(key, index) ?? (isDeniedApart ? deniedApart : undefined))) continue
       const isWithheld =
-        !had.has(key) &&
-        (rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed' ||
-          rules.wasDeniedApart(index, reader.orderedWhenFirstPassing(index)))
+        !had.has(key) && rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed'
       const expected = rules.forbiddenAt.has(index) || isWithheld ? 0 : 1
       if (expected === 0) this.forbidden++
       else this.allowed++

@@ -190,6 +190,22 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     to: '',
     breaks: 'only failed and lost jobs repeat',
   },
+  {
+    title:
+      'changing a retention policy makes expired messages readable again, in a run with a damaged history',
+    file: 'server/dist/core/broker/retention/policies.js',
+    from: 'common > 0 && common === lineageEnd(at)',
+    to: 'false',
+    breaks: 'expired messages stay expired',
+  },
+  {
+    title:
+      'a new deny rule withholds other topics from a lagging subscriber, on a branch that is then abandoned',
+    file: 'server/dist/core/broker/acl/reading-rights.js',
+    from: 'if (rules !== this.#rules)',
+    to: 'if (current !== rules) return []; if (rules !== this.#rules)',
+    breaks: 'subscribers get permitted messages once',
+  },
 ]
 
 export const excuseMutants: readonly Mutant[] = faults.map((fault) => ({ ...fault, in: 'its plan' }))
