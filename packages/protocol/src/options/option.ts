@@ -175,7 +175,8 @@ export function rangeInWords({ min, max, kind }: Option): string | undefined {
   if (min === undefined && max === undefined) return undefined
   const unit = kind.unit === undefined ? '' : ` ${kind.unit}`
   if (max === undefined) return `at least ${min}${unit}`
-  return `${min ?? 0} to ${max}${unit}`
+  const least = kind.complaint(0) === undefined ? 0 : 1
+  return `${min ?? least} to ${max}${unit}`
 }
 
 /** The help text: what the option does, and the effects of a higher and a lower value. */
