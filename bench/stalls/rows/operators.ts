@@ -70,6 +70,53 @@ const accountRows: readonly Row[] = [
   ),
 ]
 
+const range = <Item>(length: number, itemAt: (k: number) => Item): Item[] =>
+  Array.from({ length }, (_, k) => itemAt(k))
+
+const setRule = (stage: Stage, verdict: string, filter: string, who = 'everyone'): Promise<Fields> =>
+  stage.post('/access', { who, may: 'subscribe', filter, verdict })
+
+/** Adds nearly as many rules as a cluster may have. */
+async function denySites(stage: Stage): Promise<void> {
+  for (let first = 0; first < stage.scaled(4_000); first += 50)
+    await Promise.all(range(50, (k) => setRule(stage, 'deny', `site/${first + k}/+/secret`)))
+}
+
+/** Opens one MQTT session and 100 JSON connections, with a filter per site. */
+async function subscribeToSites(stage: Stage): Promise<void> {
+  const filters = range(stage.scaled(5_000), (k) => `site/${k}/#`)
+  await (await stage.mqtt()).subscribe(filters)
+  for (let k = 0; k < stage.scaled(100); k++)
+    await (await stage.json()).ask({ command: 'SUBSCRIBE', filters: filters.slice(0, 1_000) }, 'SUBSCRIBED')
+}
+
+const aclRows: readonly Row[] = [
+  { name: 'POST /access: 4,000 rules in a row', run: denySites, ...destructive },
+  {
+    name: 'POST /access: 4,000 rules, then 105,000 filters',
+    prepare: denySites,
+    run: subscribeToSites,
+    needsAll: true,
+    ...destructive,
+  },
+  {
+    name: 'POST /access: other rules, then deny 105,000 filters under 4,000 rules',
+    prepare: async (stage) => {
+      await denySites(stage)
+      await subscribeToSites(stage)
+    },
+    run: async (stage) => {
+      const last = await stage.json()
+      await last.ask({ command: 'SUBSCRIBE', filters: ['site/0/#'] }, 'SUBSCRIBED')
+      await setRule(stage, 'deny', 'site/#', 'user:device-7')
+      await setRule(stage, 'deny', 'none/#')
+      await Promise.all([last.next('UNSUBSCRIBED'), setRule(stage, 'deny', 'site/#')])
+    },
+    needsAll: true,
+    ...destructive,
+  },
+]
+
 const policy = (what: string, filter: string, limits: Fields): Row =>
   post('/retention', what, { does: 'set', filter, ...limits }, destructive)
 
@@ -151,6 +198,7 @@ export const operatorRows: readonly Row[] = [
     },
   },
   ...accountRows,
+  ...aclRows,
   ...storageRows,
   ...serverRows,
 ]

@@ -79,14 +79,20 @@ export function filterCovers(filter: string, other: string): boolean {
 /** Whether some topic matches both. */
 export function filtersOverlap(filter: string, other: string): boolean {
   if (isHiddenFrom(filter, other) || isHiddenFrom(other, filter)) return false
-  const [chosen, levels] = [filter.split('/'), other.split('/')]
-  for (let k = 0; k < Math.max(chosen.length, levels.length); k++) {
-    const [a, b] = [chosen[k], levels[k]]
-    if (a === '#' || b === '#') return true
-    if (a === undefined || b === undefined) return false
-    if (a !== '+' && b !== '+' && a !== b) return false
+  // An ACL change compares its filter with every subscription, so this avoids splitting the strings.
+  for (let at = 0, from = 0; ;) {
+    if (filter[at] === '#' || other[from] === '#') return true
+    if (at > filter.length || from > other.length) return at > filter.length && from > other.length
+    const end = levelEnd(filter, at)
+    const to = levelEnd(other, from)
+    if (filter[at] !== '+' && other[from] !== '+') {
+      if (end - at !== to - from) return false
+      for (let k = 0; at + k < end; k++)
+        if (filter.charCodeAt(at + k) !== other.charCodeAt(from + k)) return false
+    }
+    at = end + 1
+    from = to + 1
   }
-  return true
 }
 
 /** Whether the filter has no wildcards. */

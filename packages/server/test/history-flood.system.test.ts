@@ -4,7 +4,7 @@
  */
 import test from 'ava'
 import fc from 'fast-check'
-import { filterMatches, type SessionRule } from '@jwp/protocol'
+import { filterCovers, filterMatches, type SessionRule } from '@jwp/protocol'
 import { MemoryFiles } from '@jwp/server/core/internal'
 import { StoredHistory } from '#dist/core/broker/history/storage/stored-history.js'
 import { exportPart, importPart } from '#dist/core/broker/history/copying/parts.js'
@@ -125,7 +125,8 @@ test("when the topics that have lost messages are filtered by a user's ACLs, no 
       const isIn = (some: string[], name: string) => some.some((each) => filterMatches(each, name))
       if (!topics.some((name) => isIn(allowed ?? [name], name) && !isIn(denied, name))) return true
       readable++
-      return lost.ranges.some(mayReadIn({ allowed, denied }))
+      const denies = (cover: string) => denied.some((each) => filterCovers(each, cover))
+      return lost.ranges.some(mayReadIn({ allowed, denies }))
     }),
     { numRuns: 5_000 },
   )

@@ -101,7 +101,6 @@ class Fixture {
         ...emptyHistory(log),
         topicReaders: { of: () => [], filtersOf: () => new Set() },
         readingRights: { begin: () => undefined, among: (takers) => takers },
-        onAccessChanged: () => undefined,
       }),
     )
     const replays = { count: 0, nextStepMs: undefined, flush: () => undefined }

@@ -50,7 +50,7 @@ export interface StreamServices {
     'hold' | 'isBlocked' | 'isDeduplicating' | 'join' | 'position' | 'release' | 'rewind' | 'spreadOf'
   >
   readonly topicReaders: Only<'topicReaders', 'add' | 'remove'>
-  readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter'>
+  readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter' | 'spentUs'>
   readonly policies: Only<'policies', 'purgedUpTo'>
   readonly retained: Only<'retained', 'isLongSearch' | 'matching' | 'of' | 'wasOvertaken'>
   readonly barrier: Only<'barrier', 'ask' | 'catchUp' | 'mark'>

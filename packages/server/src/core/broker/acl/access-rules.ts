@@ -21,7 +21,8 @@ import {
   type Verdict,
 } from '@jwp/protocol'
 import { clientsTopic, isSystemTopic, roomOf } from '@jwp/protocol/internal'
-import { RuleIndex, type VersionedRule } from './rule-index.js'
+import { RuleIndex } from './rule-index.js'
+import { RuleSet, type Search, type VersionedRule, type Visits } from './rule-set.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
 import { firstWhere } from '../common/first-where.js'
@@ -29,16 +30,17 @@ import { firstWhere } from '../common/first-where.js'
 /** A string is a user name, and stands for a login without a client id or per-login rules. */
 type SubjectOrName = Subject | string
 
-interface Filters {
-  readonly allowed: readonly string[]
-  readonly denied: readonly string[]
-}
+type Decision = SessionRule['verdict']
 
-/** A subject can read a topic only if an `allowed` filter matches it, and no `denied` one. Undefined allows all. */
+/** A subject can read a topic only if an `allowed` filter matches it, and no deny rule. Undefined allows all. */
 export interface ReadBounds {
   readonly allowed: readonly string[] | undefined
-  readonly denied: readonly string[]
+  /** Whether one deny rule covers the filter. */
+  readonly denies: (filter: string) => boolean
 }
+
+/** Indexing a rule costs about as much as this many visits. */
+const visitsPerIndexedRule = 80
 
 export class AccessRules {
   /** The number of changes since the rule index was built. In a `timeline`, the version is a log index. */
@@ -53,6 +55,7 @@ export class AccessRules {
   constructor(
     rows: Iterable<AccessRow>,
     private readonly isOpen: boolean,
+    private readonly visits: Visits = { count: 0 },
   ) {
     for (const row of rows) this.#add(row)
   }
@@ -60,8 +63,12 @@ export class AccessRules {
   /**
    * Returns a lookup of the subscribe rules at any past log index that `rows` cover. All results share one rule index.
    */
-  static timeline(rows: readonly AccessRow[], isOpen: boolean): (index: LogIndex) => AccessRules {
-    const all = new AccessRules([], isOpen)
+  static timeline(
+    rows: readonly AccessRow[],
+    isOpen: boolean,
+    visits?: Visits,
+  ): (index: LogIndex) => AccessRules {
+    const all = new AccessRules([], isOpen, visits)
     for (const row of rows) {
       all.version = 0
       for (const [until, verdict] of row.earlier ?? []) {
@@ -104,7 +111,7 @@ export class AccessRules {
   }
 
   #at(version: number): AccessRules {
-    const rules = new AccessRules([], this.isOpen)
+    const rules = new AccessRules([], this.isOpen, this.visits)
     rules.version = version
     rules.#rules = this.#rules
     rules.#latest = this.#latest
@@ -115,7 +122,8 @@ export class AccessRules {
   #add(row: AccessRow, verdict: Verdict = verdictOf(row), until = Infinity): void {
     const { who, may, filter, hasPlaceholders = false } = row
     if (verdict === 'default') return
-    const rule = { ...ruleOf(filter, verdict, hasPlaceholders), from: this.version, until }
+    const rule = versioned(ruleOf(filter, verdict, hasPlaceholders), this.version, until)
+    this.visits.count += visitsPerIndexedRule
     this.#rules[may].add(who, rule)
     this.#latest.set(accessKeyOf(row), rule)
     this.#count(may, rule, 1)
@@ -132,7 +140,7 @@ export class AccessRules {
   restricts(may: AccessKind, own?: readonly SessionRule[]): boolean {
     // A rule that opens `$sys/events` to some users leaves it forbidden to the others.
     if (may === 'subscribe' && this.opensEvents) return true
-    return !this.isOpen || this.#counts[may] > 0 || ownRules(own, may).some(isDenying)
+    return !this.isOpen || this.#counts[may] > 0 || ownRules(own, may)?.deny.isEmpty === false
   }
 
   /** @param topic undefined for a broadcast */
@@ -144,15 +152,12 @@ export class AccessRules {
     if (origin && !this.allows(subject, may, origin)) return false
     const name = roomOf(topic ?? broadcastFilter)
     const index = this.#rules[may]
-    const about = index.matching(subject.username, name, this.version)
-    for (const rules of [
-      index.withPlaceholders(subject.username, this.version),
-      ownRules(subject.rules, may),
-    ])
-      for (const rule of rules)
-        if (filtersOf(rule, subject).some((filter) => matches(filter, name))) about.push(rule)
+    const search = this.#search(subject, name, true, (filter) => filterMatches(filter, name))
+    const has = (verdict: Decision): boolean =>
+      index.matches(subject.username, verdict === 'deny', name, this.version) ||
+      this.#has(may, verdict, search, index.withPlaceholders)
     // If a dead letter's original topic was too long to keep, only an explicit rule can allow access.
-    return !about.some(isDenying) && (about.length > 0 || (origin !== '' && this.#isOpenFor(name)))
+    return !has('deny') && ((origin !== '' && this.#isOpenFor(name)) || has('allow'))
   }
 
   /**
@@ -167,38 +172,42 @@ export class AccessRules {
   deniesWholeFilter(who: SubjectOrName, asked: string): boolean {
     const [subject, filter] = [subjectOf(who), roomOf(asked)]
     if (!this.#needsRules('subscribe', subject, filter)) return filter === eventsTopic
-    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
     return (
-      denied.some((each) => filterCovers(each, filter)) ||
-      (!this.#isOpenFor(filter) && !allowed.some((each) => filtersOverlap(each, filter)))
+      this.#covers(subject, 'deny', filter) ||
+      (!this.#isOpenFor(filter) && !this.#overlaps(subject, 'allow', filter))
     )
   }
 
   /** Whether every topic that matches this filter may be read. The original topics of dead letters are not checked. */
   opens(subject: Subject, filter: string): boolean {
-    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
     return (
-      !denied.some((each) => filtersOverlap(each, filter)) &&
-      (this.#isOpenFor(filter) || coverTogether(allowed, filter))
+      !this.#overlaps(subject, 'deny', filter) &&
+      (this.#isOpenFor(filter) || coverTogether((part) => this.#covers(subject, 'allow', part), filter))
     )
   }
 
   readBoundsOf(subject: Subject): ReadBounds {
-    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
-    return { allowed: this.isOpen ? undefined : allowed, denied }
+    const denies = (filter: string): boolean => this.#covers(subject, 'deny', filter)
+    if (this.isOpen) return { allowed: undefined, denies }
+    const sets = [ownRules(subject.rules, 'subscribe')?.allow]
+    this.#rules.subscribe.all.allow.some(subject.username, (set) => sets.push(set) < 0)
+    return { allowed: sets.flatMap((set) => set?.filtersFor(subject, this.version) ?? []), denies }
   }
 
   allowsPresence(subject: Subject): boolean {
-    const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
-    return !denied.includes(storedPresenceFilter) && (this.isOpen || allowed.includes(storedPresenceFilter))
+    const search = this.#search(subject, storedPresenceFilter, true, (each) => each === storedPresenceFilter)
+    return !this.#has('subscribe', 'deny', search) && (this.isOpen || this.#has('subscribe', 'allow', search))
   }
 
   /** Any client may use a group name that no allow rule of the cluster mentions, even if the default is to deny. */
   allowsGroup(subject: Subject, name: string): boolean {
-    const { allowed, denied } = this.#filtersFor(subject, 'group')
-    const isAbout = (filter: string): boolean => filter === name || isAnyName(filter)
+    const searches = [
+      this.#search(subject, name, true, (filter) => filter === name),
+      this.#search(subject, '+', true, isAnyName),
+    ]
+    const has = (verdict: Decision): boolean => searches.some((search) => this.#has('group', verdict, search))
     const isReserved = this.#counts.allNames > 0 || this.#rules.group.allowsSome(name, this.version)
-    return !denied.some(isAbout) && (!isReserved || allowed.some(isAbout))
+    return !has('deny') && (!isReserved || has('allow'))
   }
 
   /**
@@ -214,51 +223,62 @@ export class AccessRules {
     return this.isOpen && !isSystemTopic(name)
   }
 
-  #filtersFor(subject: Subject, may: AccessKind): Filters {
-    const [allowed, denied]: [string[], string[]] = [[], []]
-    for (const rule of [
-      ...this.#rules[may].of(subject.username, this.version),
-      ...ownRules(subject.rules, may),
-    ])
-      (rule.isDenying ? denied : allowed).push(...filtersOf(rule, subject))
-    return { allowed, denied }
+  #covers(subject: Subject, verdict: Decision, filter: string): boolean {
+    const search = this.#search(subject, filter, true, (each) => filterCovers(each, filter))
+    return this.#has('subscribe', verdict, search)
+  }
+
+  #overlaps(subject: Subject, verdict: Decision, filter: string): boolean {
+    const search = this.#search(subject, filter, false, (each) => filtersOverlap(each, filter))
+    return this.#has('subscribe', verdict, search)
+  }
+
+  #search(subject: Subject, name: string, isForCover: boolean, accepts: Search['accepts']): Search {
+    return { subject, name, isForCover, accepts, version: this.version, visits: this.visits }
+  }
+
+  /** Searches the subject's rules among `sets`, and those of its login. */
+  #has(may: AccessKind, verdict: Decision, search: Search, sets = this.#rules[may].all): boolean {
+    const { username, rules } = search.subject
+    return (
+      sets[verdict].some(username, (set) => set.has(search)) ||
+      ownRules(rules, may)?.[verdict].has(search) === true
+    )
   }
 }
 
 const subjectOf = (who: SubjectOrName): Subject => (typeof who === 'string' ? { username: who } : who)
-const isDenying = (rule: Rule): boolean => rule.isDenying
 const isAnyName = (filter: string): boolean => filter === '+' || filter === '#'
 
-/** Rejects most filters by their text before the first wildcard, without splitting them. */
-function matches(filter: string, topic: string): boolean {
-  for (let k = 0; k < filter.length; k++) {
-    const character = filter[k]
-    if (character === '+' || character === '#') return filterMatches(filter, topic)
-    // `a/#` also matches `a`.
-    if (character !== topic[k]) return k === topic.length && filter.slice(k) === '/#'
-  }
-  return filter.length === topic.length
-}
-
-/** Whether `filters` together match every topic that `filter` does. For example, `a` and `a/+/#` cover `a/#`. */
-function coverTogether(filters: readonly string[], filter: string): boolean {
-  if (filters.some((each) => filterCovers(each, filter))) return true
-  if (filter === '#') return coverTogether(filters, '+/#')
+/** Whether several filters together match every topic that `filter` does. For example, `a` and `a/+/#` cover `a/#`. */
+function coverTogether(oneCovers: (filter: string) => boolean, filter: string): boolean {
+  if (oneCovers(filter)) return true
+  if (filter === '#') return coverTogether(oneCovers, '+/#')
   if (!filter.endsWith('/#')) return false
   const parent = filter.slice(0, -2)
-  return coverTogether(filters, parent) && coverTogether(filters, `${parent}/+/#`)
+  return coverTogether(oneCovers, parent) && coverTogether(oneCovers, `${parent}/+/#`)
 }
 
-const noRules: readonly Rule[] = []
-const loginRulesCache = new WeakMap<readonly SessionRule[], Record<AccessKind, Rule[]>>()
+/** Lists the fields, since a spread is several times slower, and gives objects that are slower to read. */
+function versioned({ filter, isDenying, levels, pattern }: Rule, from: number, until: number): VersionedRule {
+  return { filter, isDenying, levels, pattern, from, until }
+}
 
-function ownRules(own: readonly SessionRule[] | undefined, kind: AccessKind): readonly Rule[] {
-  if (own === undefined || own.length === 0) return noRules
+const ruleOfLogin = ({ may, filter, verdict }: SessionRule): Rule =>
+  ruleOf(storedFilterOf({ may, filter }), verdict, hasPlaceholderIn(filter))
+
+type LoginRules = Record<Decision, RuleSet>
+const loginRulesCache = new WeakMap<readonly SessionRule[], Partial<Record<AccessKind, LoginRules>>>()
+
+function ownRules(own: readonly SessionRule[] | undefined, kind: AccessKind): LoginRules | undefined {
+  if (own === undefined || own.length === 0) return undefined
   let rules = loginRulesCache.get(own)
   if (rules === undefined) {
-    loginRulesCache.set(own, (rules = { publish: [], subscribe: [], group: [] }))
-    for (const { may, filter, verdict } of own)
-      rules[may].push(ruleOf(storedFilterOf({ may, filter }), verdict, hasPlaceholderIn(filter)))
+    loginRulesCache.set(own, (rules = {}))
+    for (const rule of own) {
+      const sets = (rules[rule.may] ??= { allow: new RuleSet(false), deny: new RuleSet(false) })
+      sets[rule.verdict].add(versioned(ruleOfLogin(rule), 0, Infinity))
+    }
   }
   return rules[kind]
 }
@@ -277,7 +297,8 @@ const noClusterRules = new AccessRules([], false)
  */
 export function expandedRules(subject: Subject): SessionRule[] | undefined {
   if (subject.rules === undefined) return undefined
-  return ownRules(subject.rules, 'subscribe').flatMap((rule): SessionRule[] => {
+  const rules = subject.rules.filter(({ may }) => may === 'subscribe').map(ruleOfLogin)
+  return rules.flatMap((rule): SessionRule[] => {
     // Use only the rule's first filter, and skip it if it cannot be stored. Weakening a deny rule this way is safe: the
     // root uses these rules only to choose a group member, whose server checks each job again.
     const [filter] = filtersOf(rule, subject)

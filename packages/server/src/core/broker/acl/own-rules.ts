@@ -23,6 +23,11 @@ export class OwnRules implements SessionListener {
     return this.#clients.size > 0
   }
 
+  /** The clients with this user name or client id. */
+  named(name: string): ReadonlySet<ClientId> {
+    return this.#byName.get(name) ?? new Set()
+  }
+
   /** The clients that have one of these names, or per-login rules. */
   withNameOrOwnRules(names: readonly string[]): ReadonlySet<ClientId>[] {
     return [this.#clients, ...names.flatMap((name) => this.#byName.get(name) ?? [])]

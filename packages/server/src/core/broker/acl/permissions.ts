@@ -19,6 +19,7 @@ import {
 } from '@jwp/protocol'
 import { AccessRules } from './access-rules.js'
 import { afterForgetting, forgetBodyShape, forgottenKey, isKnown, isReset } from './forgotten-rules.js'
+import type { Visits } from './rule-set.js'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import { firstWhere } from '../common/first-where.js'
 import { bodyOf } from '../common/keyed-table.js'
@@ -41,6 +42,10 @@ interface Step {
 
 /** After this many changes, the rule index is rebuilt without the superseded rules. */
 const maxVersions = 256
+/** Four rule indexes serve a few lagging subscribers. Others are rebuilt on demand. */
+const maxPastIndexes = 4
+/** The rules and tree nodes that checks visit in a microsecond. */
+const visitsPerUs = 16
 
 export const accessTable: StoredTable<readonly AccessRow[]> = {
   name: 'access',
@@ -66,13 +71,22 @@ export class Permissions implements TableProjection {
   /** The rule sets that were in effect before each of the most recent changes. */
   #recent: AccessRules[] = []
   #counts = { rules: 0, resets: 0 }
-  /** A cache of earlier rule sets, keyed by how many of the changes in `#steps` they include. */
-  readonly #past = new Map<number, AccessRules>()
+  /**
+   * A cache of earlier rule sets, in series of up to `maxVersions` that share a rule index. The key is the number of
+   * changes in `#steps` that the first one includes.
+   */
+  readonly #past = new Map<number, AccessRules[]>()
+  readonly #visits: Visits = { count: 0 }
 
   constructor(private readonly needs: PermissionsNeeds) {}
 
   get now(): AccessRules {
-    return (this.#now ??= new AccessRules(this.#table.values(), this.needs.isOpen))
+    return (this.#now ??= new AccessRules(this.#table.values(), this.needs.isOpen, this.#visits))
+  }
+
+  /** The estimated cost of all searches and rule indexes so far. Work in steps is charged its growth. */
+  get spentUs(): number {
+    return this.#visits.count / visitsPerUs
   }
 
   /** The number of rules in force. */
@@ -113,17 +127,36 @@ export class Permissions implements TableProjection {
   /** The rules for reading the message at this index. */
   forMessageAt(index: LogIndex): AccessRules {
     if (index < this.#settled)
-      return (this.#timeline ??= AccessRules.timeline([...this.#base.values()], this.needs.isOpen))(index)
+      return (this.#timeline ??= AccessRules.timeline(
+        [...this.#base.values()],
+        this.needs.isOpen,
+        this.#visits,
+      ))(index)
     const { length } = this.#steps
     if (length === 0 || this.#steps[length - 1]!.index <= index) return this.now
     const before = firstWhere(this.#steps, (step) => step.index > index)
-    let rules = this.#recent.at(before - length) ?? this.#past.get(before)
-    if (rules !== undefined) return rules
-    rules = new AccessRules(this.#tableAfter(before).values(), this.needs.isOpen)
-    // Four cached rule sets serve a few lagging subscribers. Others are rebuilt on demand.
-    if (this.#past.size >= 4) this.#past.clear()
-    this.#past.set(before, rules)
-    return rules
+    return this.#recent.at(before - length) ?? this.#rulesAfter(before)
+  }
+
+  /** A subscriber that passes thousands of changes builds one rule index per series, not one per change. */
+  #rulesAfter(steps: number): AccessRules {
+    const first = steps - (steps % maxVersions)
+    let series = this.#past.get(first)
+    if (series === undefined) {
+      if (this.#past.size >= maxPastIndexes) this.#past.delete(this.#past.keys().next().value!)
+      series = [new AccessRules(this.#tableAfter(first).values(), this.needs.isOpen, this.#visits)]
+      this.#visits.count += first * visitsPerUs
+      this.#past.set(first, series)
+    }
+    for (const { row } of this.#steps.slice(first + series.length - 1, steps))
+      series.push(series.at(-1)!.with(row))
+    return series[steps - first]!
+  }
+
+  /** The new state of the rule that the entry at this index of the retained log has changed, if any. */
+  changeAt(index: LogIndex): AccessRow | undefined {
+    const step = this.#steps[firstWhere(this.#steps, (each) => each.index >= index)]
+    return step?.index === index ? step.row : undefined
   }
 
   /** The indexes at which the rules for reading have changed, as far as they are known. Unordered. */

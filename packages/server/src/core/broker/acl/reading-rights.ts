@@ -8,6 +8,7 @@ import { isSystemTopic } from '@jwp/protocol/internal'
 import type { AccessRules, ReadBounds } from './access-rules.js'
 import type { Permissions } from './permissions.js'
 import type { OwnRules } from './own-rules.js'
+import { userOf } from './rule-index.js'
 import type { Subject } from './rule.js'
 import type { Directory } from '../accounts/directory.js'
 import type { ClientState } from '../common/client-state.js'
@@ -15,9 +16,9 @@ import type { Sessions } from '../sessions/sessions.js'
 import type { Readers } from '../sessions/topic-readers.js'
 
 export interface ReadingRightsNeeds {
-  readonly permissions: Pick<Permissions, 'forMessageAt' | 'mayForbidReading' | 'now'>
+  readonly permissions: Pick<Permissions, 'forMessageAt' | 'mayForbidReading' | 'now' | 'spentUs'>
   readonly directory: Pick<Directory, 'heldSince'>
-  readonly ownRules: Pick<OwnRules, 'exist' | 'listeners' | 'withNameOrOwnRules'>
+  readonly ownRules: Pick<OwnRules, 'exist' | 'listeners' | 'named' | 'withNameOrOwnRules'>
   readonly sessions: Pick<Sessions, 'get'>
 }
 
@@ -48,6 +49,17 @@ export class ReadingRights {
   /** @param listener called when a client's login is renewed, possibly with other rules */
   onRenewal(listener: (client: ClientState) => void): void {
     this.needs.ownRules.listeners.push(listener)
+  }
+
+  /** See `Permissions`. */
+  get spentUs(): number {
+    return this.needs.permissions.spentUs
+  }
+
+  /** A superset of the clients to which the rules for this principal apply. Undefined if any client may be one. */
+  clientsOf(who: string): ReadonlySet<ClientId> | undefined {
+    const username = userOf(who)
+    return username === undefined ? undefined : this.needs.ownRules.named(username)
   }
 
   /** Call when the stream or its subscribers change. */

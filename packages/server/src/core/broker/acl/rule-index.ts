@@ -4,77 +4,77 @@
  */
 import { anonymous } from '@jwp/protocol'
 import { TopicTree } from '../common/topic-tree.js'
-import type { Rule } from './rule.js'
+import { holds, RuleSet, type VersionedRule } from './rule-set.js'
 
-export interface VersionedRule extends Rule {
-  readonly from: number
-  /** The first version in which the rule no longer applies. */
-  until: number
-}
-
-const none: readonly VersionedRule[] = []
-const holds = ({ from, until }: VersionedRule, version: number): boolean => from <= version && version < until
 const anyAllows = (rules: readonly VersionedRule[], version: number): boolean =>
   rules.some((rule) => !rule.isDenying && holds(rule, version))
 
-function append(rules: Rule[], some: readonly VersionedRule[] | undefined, version: number): void {
-  for (const rule of some ?? none) if (holds(rule, version)) rules.push(rule)
-}
+class BySubject<Value> {
+  /** For the user classes `everyone`, `anonymous` and `users`. */
+  readonly ofClasses = new Map<string, Value>()
+  readonly ofUsers = new Map<string, Value>()
 
-class BySubject {
-  /** The rules for the user classes `everyone`, `anonymous` and `users`. */
-  readonly ofClasses = new Map<string, VersionedRule[]>()
-  readonly ofUsers = new Map<string, VersionedRule[]>()
+  constructor(private readonly create: () => Value) {}
 
-  add(who: string, rule: VersionedRule): void {
-    const [map, key] = who.startsWith('user:')
-      ? [this.ofUsers, who.slice('user:'.length)]
-      : [this.ofClasses, who]
-    if (map.get(key)?.push(rule) === undefined) map.set(key, [rule])
+  open(who: string): Value {
+    const username = userOf(who)
+    const map = username === undefined ? this.ofClasses : this.ofUsers
+    let value = map.get(username ?? who)
+    if (value === undefined) map.set(username ?? who, (value = this.create()))
+    return value
   }
 
-  /** Appends the rules that apply to this user. */
-  collect(username: string, version: number, rules: Rule[]): Rule[] {
+  /** Tests the values that apply to this user. */
+  some(username: string, test: (value: Value) => boolean): boolean {
     const isNamed = username !== anonymous
-    append(rules, this.ofClasses.get('everyone'), version)
-    append(rules, this.ofClasses.get(isNamed ? 'users' : anonymous), version)
-    if (isNamed) append(rules, this.ofUsers.get(username), version)
-    return rules
+    const ofAll = this.ofClasses.get('everyone')
+    const ofClass = this.ofClasses.get(isNamed ? 'users' : anonymous)
+    const own = isNamed ? this.ofUsers.get(username) : undefined
+    return (
+      (own !== undefined && test(own)) ||
+      (ofClass !== undefined && test(ofClass)) ||
+      (ofAll !== undefined && test(ofAll))
+    )
   }
 }
+
+/** The user that a principal names; undefined for a class of users. */
+export const userOf = (who: string): string | undefined =>
+  who.startsWith('user:') ? who.slice('user:'.length) : undefined
+
+type Lists = BySubject<VersionedRule[]>
+type Sets = Record<'allow' | 'deny', BySubject<RuleSet>>
+
+const newSet = (): RuleSet => new RuleSet()
+const newList = (): VersionedRule[] => []
+const newSets = (): Sets => ({ allow: new BySubject(newSet), deny: new BySubject(newSet) })
 
 export class RuleIndex {
-  readonly #all = new BySubject()
-  readonly #withPlaceholders = new BySubject()
-  readonly #byFilter = new Map<string, BySubject>()
-  #tree: TopicTree<BySubject> | undefined
-  /** The only cache: a topic is usually looked up for many subscribers, or many messages, in a row. */
-  #last: { readonly topic: string; readonly matches: readonly BySubject[] } | undefined
+  readonly all = newSets()
+  readonly withPlaceholders = newSets()
+  /** The rules without placeholders. */
+  readonly #byFilter = new Map<string, Lists>()
+  #tree: TopicTree<Lists> | undefined
+  /** A topic is usually looked up for many subscribers, or many messages, in a row. */
+  #last: { readonly topic: string; readonly matches: readonly Lists[] } | undefined
 
   add(who: string, rule: VersionedRule): void {
     const { filter } = rule
-    this.#all.add(who, rule)
-    if (rule.levels !== undefined) return this.#withPlaceholders.add(who, rule)
-    const rules = this.#byFilter.get(filter) ?? new BySubject()
-    rules.add(who, rule)
+    const verdict = rule.isDenying ? 'deny' : 'allow'
+    this.all[verdict].open(who).add(rule)
+    if (rule.levels !== undefined) return this.withPlaceholders[verdict].open(who).add(rule)
+    const rules = this.#byFilter.get(filter) ?? new BySubject(newList)
+    rules.open(who).push(rule)
     this.#byFilter.set(filter, rules)
     this.#tree?.set(filter, rules)
     this.#last = undefined
   }
 
-  of(username: string, version: number): Rule[] {
-    return this.#all.collect(username, version, [])
-  }
-
-  withPlaceholders(username: string, version: number): Rule[] {
-    return this.#withPlaceholders.collect(username, version, [])
-  }
-
-  /** The user's rules without placeholders that match the topic. */
-  matching(username: string, topic: string, version: number): Rule[] {
-    const rules: Rule[] = []
-    for (const match of this.#matchesOf(topic)) match.collect(username, version, rules)
-    return rules
+  /** Whether one of the user's rules without placeholders has this verdict and matches the topic. */
+  matches(username: string, isDenying: boolean, topic: string, version: number): boolean {
+    const hasRule = (rules: readonly VersionedRule[]): boolean =>
+      rules.some((rule) => rule.isDenying === isDenying && holds(rule, version))
+    return this.#matchesOf(topic).some((match) => match.some(username, hasRule))
   }
 
   /** Whether any subject has an allow rule with exactly this filter. */
@@ -96,7 +96,7 @@ export class RuleIndex {
     return matches.flatMap(({ ofUsers }) => [...ofUsers.keys()])
   }
 
-  #matchesOf(topic: string): readonly BySubject[] {
+  #matchesOf(topic: string): readonly Lists[] {
     if (this.#byFilter.size === 0) return []
     if (this.#tree === undefined) {
       this.#tree = new TopicTree()

@@ -1,5 +1,5 @@
 /** One ACL rule, and the filters that it stands for once its placeholders are filled in. */
-import { anonymous, inboxOf, type SessionRule } from '@jwp/protocol'
+import { anonymous, filtersOverlap, inboxOf, type SessionRule } from '@jwp/protocol'
 import { isPlaceholder, withoutSysPrefix } from '../common/stored-rules.js'
 
 /** The identity whose access is checked. */
@@ -18,12 +18,27 @@ export interface Rule {
   readonly isDenying: boolean
   /** The filter's levels, or undefined if it has no placeholders. */
   readonly levels: readonly string[] | undefined
+  /** The filter with `+` for each placeholder. */
+  readonly pattern: string
 }
 
 export function ruleOf(stored: string, verdict: SessionRule['verdict'], hasPlaceholders: boolean): Rule {
   const filter = withoutSysPrefix(stored)
-  return { filter, isDenying: verdict === 'deny', levels: hasPlaceholders ? filter.split('/') : undefined }
+  const levels = hasPlaceholders ? filter.split('/') : undefined
+  const pattern = levels?.map((level) => (isPlaceholder(level) ? '+' : level)).join('/') ?? filter
+  return { filter, isDenying: verdict === 'deny', levels, pattern }
 }
+
+/** Whether a deny rule's placeholders may stand for more than its pattern matches: several levels, or a reserved one. */
+export const outgrowsPatterns = ({ username, clientId = '' }: Subject): boolean =>
+  beyondWildcard.test(username) || beyondWildcard.test(clientId)
+
+const beyondWildcard = /^\$|\//
+
+/** False if none of the rule's filters overlaps this one. That is cheaper to find out than its filters. */
+export const mayOverlap = (rule: Rule, subject: Subject, filter: string): boolean =>
+  filtersOverlap(rule.pattern, filter) ||
+  (rule.levels !== undefined && rule.isDenying && outgrowsPatterns(subject))
 
 /** A value that is one ordinary level: it cannot add levels or wildcards, or name a reserved topic. */
 const oneLevel = /^[^$/+#][^/+#]*$/

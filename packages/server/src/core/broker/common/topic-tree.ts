@@ -82,33 +82,53 @@ export class TopicTree<Value> {
 
   /** In a tree of filters: the values of those that match some topic that this filter matches too. */
   overlapping(filter: string): Value[] {
-    const keys = filter.split('/')
     const found: Value[] = []
-    const visit = (node: Node<Value> | undefined, from: number): void => {
-      if (node === undefined) return
+    this.someOverlapping(filter, (value) => found.push(value) < 0)
+    return found
+  }
+
+  /**
+   * Like `overlapping`, but stops at the first value that passes the test.
+   * @param visited counts the nodes that the search passes
+   */
+  someOverlapping(filter: string, test: (value: Value) => boolean, visited = { count: 0 }): boolean {
+    const keys = filter.split('/')
+    const visit = (node: Node<Value> | undefined, from: number): boolean => {
+      if (node === undefined) return false
+      visited.count++
+      const { tail, value, next } = node
       let k = from
-      for (const level of levelsOf(node)) {
-        if (level === '#') return void found.push(node.value!)
-        if (keys[k] === '#') break
-        if (k === keys.length || (keys[k] !== '+' && level !== '+' && keys[k] !== level)) return
-        k++
+      // A wildcard may pass thousands of siblings, so their tails are not split.
+      for (let start = 1; start <= tail.length; k++) {
+        if (tail[start] === '#') return test(value!)
+        const key = keys[k]
+        if (key === '#') break
+        if (key === undefined) return false
+        const end = levelEnd(tail, start)
+        if (
+          key !== '+' &&
+          tail[start] !== '+' &&
+          !(key.length === end - start && tail.startsWith(key, start))
+        )
+          return false
+        start = end + 1
       }
-      const [key, { value, next }] = [keys[k], node]
-      if ((key === undefined || key === '#') && value !== undefined) found.push(value)
+      const key = keys[k]
+      if ((key === undefined || key === '#') && value !== undefined && test(value)) return true
+      if (next === undefined) return false
       const isRoot = node === this.#root
       const isHidden = isRoot && isReservedTopic(filter)
-      const rest = isHidden ? undefined : next?.get('#')?.value
-      if (rest !== undefined) found.push(rest)
-      if (key === '+' || key === '#') {
-        for (const [name, below] of next ?? [])
-          if (name !== '#' && !(isRoot && isReservedTopic(name))) visit(below, key === '#' ? k : k + 1)
-      } else if (key !== undefined) {
-        visit(next?.get(key), k + 1)
-        if (!isHidden) visit(next?.get('+'), k + 1)
-      }
+      const rest = isHidden ? undefined : next.get('#')?.value
+      if (rest !== undefined && test(rest)) return true
+      if (key === undefined) return false
+      if (key !== '+' && key !== '#')
+        return visit(next.get(key), k + 1) || (!isHidden && visit(next.get('+'), k + 1))
+      const all = next.get('#')
+      for (const below of isRoot ? unreserved(next) : next.values())
+        if (below !== all && visit(below, key === '#' ? k : k + 1)) return true
+      return false
     }
-    visit(this.#root, 0)
-    return found
+    return visit(this.#root, 0)
   }
 
   /** In a tree of filters: the values of those that match this topic. */

@@ -1,8 +1,9 @@
 /** Which clients get presence. The current ACLs decide, and a client is told when that changes. */
-import type { LogEntry } from '@jwp/protocol'
+import type { LogEntry, LogIndex } from '@jwp/protocol'
 import type { LogProjection } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
+import { isPlaceholder, storedPresenceFilter } from '../common/stored-rules.js'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { DeliveryParts } from './parts.js'
 
@@ -11,6 +12,10 @@ import type { DeliveryParts } from './parts.js'
  * so `onlineMore` is set to keep them from concluding that no user is online.
  */
 export const deniedList = { online: [], onlineMore: true, presenceDenied: true } as const
+
+/** Only a rule for exactly the presence filter counts, so wildcards do not. */
+const mayNamePresence = (filter: string): boolean =>
+  filter.split('/').every((level) => isPlaceholder(level) || storedPresenceFilter.split('/').includes(level))
 
 export class PresenceRights implements LogProjection, SessionListener {
   /** The clients that have asked for presence notices, and whether the ACLs allow each to receive them. */
@@ -29,8 +34,17 @@ export class PresenceRights implements LogProjection, SessionListener {
   }
 
   /** Must follow `Permissions` among the projections. */
-  apply({ kind }: LogEntry): void {
-    if (kind === 'access' || kind === 'rule') this.#checkAll()
+  apply({ kind }: LogEntry, index: LogIndex): void {
+    if (kind !== 'access' && kind !== 'rule') return
+    const { permissions, readingRights, sessions } = this.needs
+    const row = permissions.changeAt(index)
+    if (row?.may !== 'subscribe' || !mayNamePresence(row.filter)) return
+    const named = readingRights.clientsOf(row.who)
+    if (named === undefined) return this.#checkAll()
+    for (const id of [...named]) {
+      const client = sessions.get(id)
+      if (client !== undefined) this.#check(client)
+    }
   }
 
   truncateTo(): void {

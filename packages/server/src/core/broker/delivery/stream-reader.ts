@@ -2,8 +2,9 @@
  * Reads the next log entries for a delivery stream, a group of clients at the same log position. `EventBuffer` divides
  * the messages among them by subscription.
  */
-import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
+import { maxBatchBytes, type AccessRow, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { isMemberTopic, topicAt, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
+import type { Steps } from '../../base/turn-budget.js'
 import { bloomKeysOf, type TopicBloomFilter } from '../history/values/topic-bloom-filter.js'
 import type { LoggedTopic } from '../history/storage/log-topics.js'
 import { firstStretchOf } from '../history/reading/message-expiry.js'
@@ -25,7 +26,7 @@ export interface StreamReaderNeeds extends DeliveryParts {
   readonly control: Pick<ControlEvents, 'add' | 'schedulePosition' | 'sendOnline'>
   readonly gaps: Pick<Gaps, 'jump' | 'pass' | 'reportSkipped'>
   /** Called when delivery to these clients reaches an ACL change at `index`. */
-  readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
+  readonly onAccessChanged: (clients: ReadonlySet<ClientId>, index: LogIndex) => Steps<number>
 }
 
 type Recipients = 'all' | readonly Readers[]
@@ -50,6 +51,10 @@ const maxProbedFilters = 16
  * delivery.
  */
 const historyBytes = 65_536
+/** ACL changes get this much of each turn even if its budget is spent, so that small ones never delay live delivery. */
+const leastRecheckUs = 5_000
+/** The cost of passing an ACL change that concerns nobody. */
+const changeUs = 10
 
 export class StreamReader implements LogProjection {
   #backlogs = new WeakMap<Stream, Reader>()
@@ -60,6 +65,12 @@ export class StreamReader implements LogProjection {
    * apply.
    */
   #section: BacklogSection | undefined
+  /** The streams that wait just before an ACL change until their subscriptions have been checked against it. */
+  readonly #rechecks = new WeakMap<
+    Stream,
+    { readonly row: AccessRow | undefined; readonly steps: Steps<number> }
+  >()
+  #recheckedUs = 0
 
   constructor(private readonly needs: StreamReaderNeeds) {}
 
@@ -73,6 +84,7 @@ export class StreamReader implements LogProjection {
 
   /** Call before the first `read` of a turn. */
   beginTurn(): void {
+    this.#recheckedUs = 0
     if (this.#isBeingCopied.size > 0) this.#isBeingCopied.clear()
   }
 
@@ -154,10 +166,15 @@ export class StreamReader implements LogProjection {
         stream.cursor++
         writer.write(stream, buffer)
         buffer = new EventBuffer()
+        const { spentUs } = this.needs.permissions
         hasSkippedRetained ||= this.needs.permissions.at(stream.cursor - 1).restricts('subscribe')
-        this.needs.onAccessChanged([...stream.clients], stream.cursor)
+        if (!this.#recheck(stream, spentUs)) {
+          stream.announced = stream.cursor--
+          break
+        }
         this.#section = undefined
         readingRights.begin(isBehind)
+        if (this.#isRecheckingOver) break
       } else if ((run.kind === 'retained' || run.kind === 'purge') && !this.#belongsToAdapter(stream)) {
         stream.cursor++
         bytes +=
@@ -182,6 +199,36 @@ export class StreamReader implements LogProjection {
     if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#endDeduplication(stream)
     return true
+  }
+
+  /**
+   * Checks the stream's subscriptions against the ACL change at its cursor, while the budget lasts.
+   * @param spentUs what the ACLs had cost before the stream reached the change
+   * @returns whether all are checked
+   */
+  #recheck(stream: Stream, spentUs: number): boolean {
+    const { permissions, turnBudget, onAccessChanged } = this.needs
+    const row = permissions.changeAt(stream.cursor)
+    const begun = this.#rechecks.get(stream)
+    this.#rechecks.delete(stream)
+    const isBegun = begun !== undefined && begun.row === row
+    const steps = isBegun ? begun.steps : onAccessChanged(stream.clients, stream.cursor)
+    // Finding the rules may have built a rule index.
+    let costUs = changeUs + permissions.spentUs - spentUs
+    for (let step = steps.next(); ; step = steps.next()) {
+      costUs += step.value
+      turnBudget.spend(costUs)
+      this.#recheckedUs += costUs
+      costUs = 0
+      if (step.done === true) return true
+      if (!this.#isRecheckingOver) continue
+      this.#rechecks.set(stream, { row, steps })
+      return false
+    }
+  }
+
+  get #isRecheckingOver(): boolean {
+    return this.#recheckedUs >= leastRecheckUs && this.needs.turnBudget.isSpent
   }
 
   /**

@@ -16,6 +16,7 @@ export class StreamTruncation implements LogProjection {
       stream.before = Math.min(stream.before, end)
       if (stream.presenceAfter !== undefined) stream.presenceAfter = Math.min(stream.presenceAfter, end)
       limitBacklog(stream, end)
+      countAnnounced(stream, end)
       if (stream.cursor <= end) continue
       stream.furthest = Math.max(stream.furthest, stream.cursor)
       if (stream.format === 'plain') rememberDelivered(stream, end, truncated)
@@ -29,6 +30,7 @@ export class StreamTruncation implements LogProjection {
     const epoch = log.epochAt(common)
     streams.truncateTimesTo(common)
     for (const stream of streams.all) {
+      countAnnounced(stream, common)
       if (stream.format === 'positioned' && stream.cursor > common && epoch !== undefined)
         this.#notify(stream, epoch, common)
       // Messages that were delivered and then compacted out of the old log may reappear at other indexes of the new
@@ -54,6 +56,13 @@ export class StreamTruncation implements LogProjection {
     for (const client of clients)
       this.needs.outbox.sendToClient(client, { type: 'epoch-started', epoch, index })
   }
+}
+
+/** Treats a truncated ACL change as delivered if some clients may have been told of it, so that they are rewound too. */
+function countAnnounced(stream: Stream, end: LogIndex): void {
+  if (stream.announced <= end) return
+  stream.cursor = Math.max(stream.cursor, stream.announced)
+  stream.announced = 0
 }
 
 /**

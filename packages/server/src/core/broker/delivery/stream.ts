@@ -44,6 +44,8 @@ export interface Stream {
   isListDue: boolean
   /** Everything up to here was delivered. */
   cursor: LogIndex
+  /** Notices of revoked filters may have named this index, if delivery waits just before an ACL change. */
+  announced: LogIndex
   /** The cursor before the last write. That write may still be buffered if the socket is full. */
   before: LogIndex
   /** The highest log index that delivery had reached before a log truncation rewound it. */
@@ -81,6 +83,7 @@ export function streamOf(
     isListDue: false,
     cursor: after,
     before: after,
+    announced: 0,
     furthest: after,
     had: undefined,
     clients: new Set([client]),

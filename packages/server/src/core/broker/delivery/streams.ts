@@ -293,6 +293,7 @@ export class Streams implements SessionListener {
   }
 
   #moveAll(from: Stream, to: Stream): void {
+    to.announced = Math.max(to.announced, from.announced)
     to.positionDueMs = earliest(to.positionDueMs, from.positionDueMs)
     if (from.positionDueMs !== undefined) to.positionPendingFrom = to.positionSlice
     for (const client of from.clients) {

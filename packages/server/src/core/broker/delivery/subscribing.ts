@@ -1,18 +1,24 @@
 /** Subscribes and unsubscribes clients with `usesTopics`. */
 import {
   anonymous,
+  eventsTopic,
   inboxKindOf,
   isOwnInbox,
   maxDurableFilters,
   maxFilters,
+  verdictOf,
+  type AccessRow,
   type ClientId,
   type Epoch,
   type LogIndex,
   type ReplayStart,
   type SessionRule,
 } from '@jwp/protocol'
-import { isMemberTopic, parseCursor } from '@jwp/protocol/internal'
+import { isMemberTopic, parseCursor, roomOf } from '@jwp/protocol/internal'
+import type { Steps } from '../../base/turn-budget.js'
 import type { AccessRules } from '../acl/access-rules.js'
+import { userOf } from '../acl/rule-index.js'
+import { mayOverlap, ruleOf } from '../acl/rule.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import type { SubscriptionChange } from '../common/client-events.js'
 import type { ClientState } from '../common/client-state.js'
@@ -34,7 +40,15 @@ export interface SubscribingNeeds extends DeliveryParts {
   readonly replays: Pick<Replays, 'begin' | 'assertWithinLimit' | 'withdraw'>
 }
 
+/** The costs of finding a client's filters, and of comparing one with a changed rule, checking it and ending it. */
+const [clientUs, compareUs, checkUs, withdrawUs] = [0.5, 0.15, 4, 5]
+const noticeUs = 30
+const recheckStepUs = 500
+
 export class Subscribing implements SessionListener {
+  /** The last ACL change that cost each client a filter. A client that changes its stream may be checked twice. */
+  readonly #lastRevoked = new WeakMap<ClientState, AccessRow>()
+
   constructor(private readonly needs: SubscribingNeeds) {}
 
   /**
@@ -64,20 +78,58 @@ export class Subscribing implements SessionListener {
     if (denied.length > 0) this.#withdraw(client, denied, at)
   }
 
-  /** Call when delivery to these clients reaches an ACL change at `index`. */
-  accessChanged(clients: readonly ClientId[], index: LogIndex): void {
-    const { topicReaders, permissions, sessions } = this.needs
+  /**
+   * Ends the subscriptions that the ACL change at `index` denies. Delivery to these clients must have reached the
+   * change, and wait there for the last step.
+   * @param clients may change between steps
+   * @returns the cost of the last step
+   */
+  *accessChanged(clients: ReadonlySet<ClientId>, index: LogIndex): Steps<number> {
+    const { topicReaders, permissions, readingRights, sessions } = this.needs
+    const row = permissions.changeAt(index)
+    if (row?.may !== 'subscribe') return 0
     const [before, now] = [permissions.at(index - 1), permissions.at(index)]
-    if (!now.restricts('subscribe') && !before.restricts('subscribe') && !before.opensClients) return
+    const [didRestrict, restricts] = [before.restricts('subscribe'), now.restricts('subscribe')]
+    if (!restricts && !didRestrict && !before.opensClients) return 0
+    // A login's rule opens `$sys/events` only while reading is restricted, so any change may end that.
+    const closesEvents = didRestrict && !restricts
+    if (verdictOf(row) === 'allow' && !closesEvents) return 0
+    // As a deny rule, it has its widest filters.
+    const rule = ruleOf(row.filter, 'deny', row.hasPlaceholders === true)
+    const username = closesEvents ? undefined : userOf(row.who)
+    const named = closesEvents ? undefined : readingRights.clientsOf(row.who)
+    if (named !== undefined && named.size < clients.size && ![...named].some((id) => clients.has(id)))
+      return named.size * compareUs
+    let costUs = 0
     for (const id of clients) {
-      const client = sessions.get(id)
-      if (client === undefined) continue
-      const who = client.member ?? anonymous
-      const lost = [...topicReaders.filtersOf(id)].filter(
-        (filter) => now.deniesWholeFilter(who, filter) && !before.deniesWholeFilter(who, filter),
-      )
-      if (lost.length > 0) this.#withdraw(client, lost, index)
+      if ((costUs += compareUs) >= recheckStepUs) {
+        yield costUs
+        costUs = 0
+      }
+      const client = clients.has(id) ? sessions.get(id) : undefined
+      const who = client?.member ?? { username: anonymous }
+      if (client === undefined || (username !== undefined && who.username !== username)) continue
+      const lost: string[] = []
+      costUs += clientUs
+      for (const filter of topicReaders.filtersOf(id)) {
+        const name = roomOf(filter)
+        if (mayOverlap(rule, who, name) || (closesEvents && name === eventsTopic)) {
+          const { spentUs } = permissions
+          if (now.deniesWholeFilter(who, filter) && !before.deniesWholeFilter(who, filter)) lost.push(filter)
+          costUs += checkUs + permissions.spentUs - spentUs
+        }
+        if ((costUs += compareUs) < recheckStepUs) continue
+        yield costUs
+        costUs = 0
+      }
+      if (lost.length === 0 || !clients.has(id) || this.#lastRevoked.get(client) === row) continue
+      const held = topicReaders.filtersOf(id)
+      const ended = lost.filter((filter) => held.has(filter))
+      this.#lastRevoked.set(client, row)
+      if (ended.length > 0) this.#withdraw(client, ended, index)
+      costUs += noticeUs + ended.length * withdrawUs
     }
+    return costUs
   }
 
   /** Ends the subscriptions that a renewed login's rules deny, but that the rules in `before` allowed. */
@@ -325,10 +377,12 @@ export class Subscribing implements SessionListener {
   #withdraw(client: ClientState, filters: readonly string[], index: LogIndex): void {
     const { topicReaders, durableSubscriptions, outbox } = this.needs
     const durable = durableSubscriptions.expectedOf(client)
-    topicReaders.remove(
-      client.id,
-      filters.filter((filter) => !durable.includes(filter)),
-    )
+    // An MQTT session keeps its denied filters, and may have tens of thousands.
+    if (outbox.adapter?.owns(client.id) !== true)
+      topicReaders.remove(
+        client.id,
+        filters.filter((filter) => !durable.includes(filter)),
+      )
     const why = 'no permission to read this'
     this.needs.connectionLog.refused(client, filters, 'acl')
     outbox.sendToClient(client.id, { type: 'unsubscribed', filters, ...this.#positionOf(index), why })

@@ -241,7 +241,9 @@ export class Session implements SendingNeeds {
         // Grant other `$` filters without subscribing: nothing is published under them.
         if (!isSysFilter(filter)) return options.qos
       }
+      const { spentUs } = readingRights
       const isDenied = !readingRights.mayUseFilter(this.client, filter)
+      this.needs.pace.spend(readingRights.spentUs - spentUs)
       if (isDenied && !hasQuietDenials) return reasons.notAuthorized
       if (isDenied) quietlyDenied.push(filter)
       // The ACLs are checked for each message, so a denied filter is harmless. Another client's inbox is not.

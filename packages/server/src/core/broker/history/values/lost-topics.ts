@@ -2,7 +2,7 @@
  * Which topics have lost messages, in bounded space: ranges of names, of which the most similar ones are merged. A flood
  * of topics thus becomes a few ranges, and other readers are not told of its losses. Answers are upper bounds.
  */
-import { filterCovers, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { ReadBounds } from '../../acl/access-rules.js'
 import { firstWhere } from '../../common/first-where.js'
 import { between, coarsened, type Interval } from './intervals.js'
@@ -166,12 +166,12 @@ export function mayMatchIn(filter: string): (range: Names) => boolean {
 }
 
 /** @returns a test that is false only if these rules deny every topic of a range. Broadcasts pass it. */
-export function mayReadIn({ allowed, denied }: ReadBounds): (range: LostRange) => boolean {
+export function mayReadIn({ allowed, denies }: ReadBounds): (range: LostRange) => boolean {
   const tests = allowed?.map(mayMatchIn)
   return (range) => {
     if (range.low === '') return true
     const cover = coverOf(range)
-    if (cover !== undefined && denied.some((filter) => filterCovers(filter, cover))) return false
+    if (cover !== undefined && denies(cover)) return false
     return tests?.some((mayMatch) => mayMatch(range)) ?? true
   }
 }
