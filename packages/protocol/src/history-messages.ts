@@ -36,20 +36,26 @@ interface Part {
    * Summarises removed messages by alphabetical ranges of topic names. `unnamed` is the newest removal that is not
    * attributed to a range. Older servers ignore this field.
    */
-  readonly byName?:
-    { readonly ranges: readonly NamedLoss[]; readonly unnamed: Positions[number][1] } | undefined
+  readonly byName?: NamedLosses | undefined
   /**
    * For each topic, the log index of the newest removed QoS 1 or 2 message, if it is older than the one in `removed`.
    * Older servers ignore it.
    */
   readonly removedReliable?: readonly (readonly [topic: string, LogIndex])[] | undefined
   readonly untracked: Timestamp
+  /** Like `forgotten` and `byName`, for the messages that had not expired. Older servers ignore it. */
+  readonly missed?: { readonly rows: Positions; readonly byName: NamedLosses } | undefined
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
   /** For each `skip` entry's index, the log ranges of the messages that it replaces. Older servers ignore it. */
   readonly skipOrigins?: readonly (readonly [LogIndex, readonly Range[]])[] | undefined
   /** For each `skip` entry's index, the topics that it lists. Older servers ignore it. */
   readonly skipTopics?: readonly (readonly [LogIndex, SkippedTopicList])[] | undefined
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
+}
+
+interface NamedLosses {
+  readonly ranges: readonly NamedLoss[]
+  readonly unnamed: Positions[number][1]
 }
 
 /**
@@ -145,15 +151,17 @@ const position = record({ index: count, timestamp: count })
 const positions = list(pair(topic, position), maxRows)
 const loss = { index: count, timestamp: count, intervals: maybe(intervals) }
 const namedLoss = record({ low: topic, high: topic, ...loss, reliableIndex: count })
+const byName = record({ ranges: list(namedLoss, 1_024), unnamed: position })
 const part = record({
   range,
   chunks: list(bytes(maxFrameBytes), maxRows),
   removed: list(pair(topic, record(loss)), maxRows),
   forgotten: positions,
   tracked: maybe(positions),
-  byName: maybe(record({ ranges: list(namedLoss, 1_024), unnamed: position })),
+  byName: maybe(byName),
   removedReliable: maybe(list(pair(topic, count), maxRows)),
   untracked: count,
+  missed: maybe(record({ rows: positions, byName })),
   skips: list(record({ index: count, publisher: text(352), from: count, to: count }), maxRows),
   skipOrigins: maybe(list(pair(count, ranges), maxRows)),
   skipTopics: maybe(list(pair(count, skippedTopicListShape), maxRows)),

@@ -227,6 +227,10 @@ const part = fc.record({
     forgotten: positions,
     tracked: positions,
     untracked: count,
+    missed: fc.record({
+      rows: positions,
+      byName: fc.constant({ ranges: [], unnamed: { index: 0, timestamp: 1 } }),
+    }),
   },
   skips: fc.array(fc.record({ index: count, publisher, from: count, to: count }), { maxLength: 3 }),
   skipOrigins: fc.array(fc.tuple(count, ranges), { maxLength: 2 }),

@@ -38,8 +38,12 @@ export function createHistory(needs: Needs) {
   )
   const logTopics = new LogTopics(log, needs.persistent.voids)
   const base = { ...needs, storedHistory, logTopics }
-  const losses: Losses = new Losses({ ...base, expected: () => copier.expected })
   const history = new History(base)
+  const losses: Losses = new Losses({
+    ...base,
+    policyEnds: history.policyEnds,
+    expected: () => copier.expected,
+  })
   const messageCounts = new MessageCounts({ ...base, history })
   const historyWriter = new HistoryWriter({ ...base, losses, history, messageCounts })
   const absent = new AbsentServers(base)

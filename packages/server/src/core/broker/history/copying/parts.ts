@@ -137,6 +137,7 @@ function newestIn(
 function lossesIn(storedHistory: StoredHistory, range: Range): Omit<Part, 'chunks'> {
   const removed: [string, Loss][] = []
   const forgotten = storedHistory.forgotten.copy()
+  const missed = storedHistory.missed.copy()
   let others = origin
   const removedReliable: [string, LogIndex][] = []
   for (const row of storedHistory.topics.withRemovals) {
@@ -154,10 +155,12 @@ function lossesIn(storedHistory: StoredHistory, range: Range): Omit<Part, 'chunk
     } else {
       others = later(others, { index, timestamp })
       forgotten.add(topic, { index, timestamp, intervals }, removedReliableIndex)
+      missed.add(topic, { index, timestamp })
     }
   }
   const { rows } = storedHistory.forgotten
   const tracked = forgotten.tracked.slice(0, maxMarks)
+  const untracked = Math.max(storedHistory.untracked, others.timestamp)
   const isInRange = ([epoch, index]: Skip | SkipOrigin | SkipTopics): boolean =>
     epoch === range.epoch && index > range.from && index <= range.to
   const skipOrigins = storedHistory.skips.origins
@@ -173,7 +176,8 @@ function lossesIn(storedHistory: StoredHistory, range: Range): Omit<Part, 'chunk
     ...(tracked.length > 0 && { tracked }),
     ...(removedReliable.length > 0 && { removedReliable }),
     byName: forgotten.byName,
-    untracked: Math.max(storedHistory.untracked, others.timestamp),
+    untracked,
+    ...(untracked > 0 && { missed: { rows: missed.rows, byName: missed.byName } }),
     skips: storedHistory.skips.rows
       .filter(isInRange)
       .map(([, index, publisher, from, to]) => ({ index, publisher, from, to })),
@@ -222,7 +226,7 @@ export function importPart(
       Math.min(reliable.get(topic) ?? index, index, end.index),
     )
   storedHistory.forgotten.merge(part.forgotten, part.tracked, end, part.byName)
-  storedHistory.untracked = Math.max(storedHistory.untracked, Math.min(part.untracked, toTimestamp))
+  storedHistory.addMissed(part, toTimestamp)
   storedHistory.skips.add(
     part.skips.map((skip) => [epoch, skip.index, skip.publisher, skip.from, skip.to]),
     part.skipOrigins?.map((origin) => [epoch, ...origin]),

@@ -182,8 +182,9 @@ export class Removals {
     if (last === undefined) return rest
     this.#trackDurable(rules)
     storedHistory.forgotten.addUnwanted(losses)
-    if (!rules.isExpired(last.topic, last))
-      storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
+    if (rules.isExpired(last.topic, last)) return rest
+    storedHistory.missed.addUnwanted(losses)
+    storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
     return rest
   }
 
@@ -222,7 +223,8 @@ export class Removals {
     else if (cause !== undefined && rules.isWantedByPolicy(topic, span))
       lossLedger.record({ kind: 'history', cause, count, name })
     const { first, index, timestamp, parts = [[first - 1, index]] } = span
-    this.#mark(topic, { index, timestamp, intervals: parts }, reliable.index, rules)
+    const isBeyondCount = cause === undefined && rules.isWantedByPolicy(topic, span)
+    this.#mark(topic, { index, timestamp, intervals: parts }, reliable.index, rules, isBeyondCount)
   }
 
   /** Replaces the topic's own loss record by a coarser one, once no reader needs it to be exact. */
@@ -242,7 +244,8 @@ export class Removals {
     return slices === undefined ? { count: series.count, index } : amountOf(rules.reliableOf(slices))
   }
 
-  #mark(topic: string, message: Loss, reliableIndex: LogIndex, rules: Rules): void {
+  /** @param isBeyondCount newer messages will need a row anyway, and only a row can tell this removal from a loss */
+  #mark(topic: string, message: Loss, reliableIndex: LogIndex, rules: Rules, isBeyondCount = false): void {
     const { storedHistory } = this.needs
     const { topics, forgotten } = storedHistory
     if (!rules.isMissed(topic, message)) return forgotten.add(topic, message, reliableIndex)
@@ -251,14 +254,15 @@ export class Removals {
     if (topics.withRemovals.size - Number(isMarked) < maxRemovalMarks)
       return topics.markRemoved(topic, message, reliableIndex, rules.containsWindow)
     this.#trackDurable(rules)
-    if (row !== undefined && row.count > 0)
+    if (isBeyondCount || (row !== undefined && row.count > 0))
       return topics.markRemoved(topic, message, reliableIndex, rules.containsWindow)
     const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
     const intervals = [...intervalsOf(message), ...(row?.removedIn ?? [])]
     forgotten.add(topic, { ...last, intervals }, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
     if (isMarked) topics.clearRemoved(row)
-    if (!rules.isExpired(topic, last))
-      storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
+    if (rules.isExpired(topic, last)) return
+    storedHistory.missed.add(topic, last)
+    storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
   }
 
   /**

@@ -8,7 +8,8 @@ import {
 } from '@jwp/protocol'
 import type { StoredHistory } from '../storage/stored-history.js'
 import { rangesOf, within, without, type Range } from '../values/ranges.js'
-import type { Policies } from '../../retention/policies.js'
+import type { Policies, RetentionPolicy } from '../../retention/policies.js'
+import type { PolicyEnds } from '../scanning/policy-ends.js'
 import type { Rules } from '../eviction/rules.js'
 import type { Selection } from '../values/scan.js'
 import type { CommonParts } from '../../common/parts.js'
@@ -18,9 +19,10 @@ import { mayConcern, type Interest } from '../loss/skipped-topics.js'
 export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
   readonly storedHistory: Pick<
     StoredHistory,
-    'ages' | 'coverage' | 'damage' | 'forgotten' | 'skips' | 'topics' | 'untracked'
+    'ages' | 'coverage' | 'damage' | 'forgotten' | 'missed' | 'skips' | 'topics' | 'untracked'
   >
   readonly policies: Pick<Policies, 'all' | 'covering' | 'of' | 'overlapping'>
+  readonly policyEnds: Pick<PolicyEnds, 'known'>
   /** Given the history's missing ranges, returns all ranges that are expected to be copied from other servers. */
   readonly expected: (holes: readonly Range[]) => readonly Range[]
 }
@@ -164,9 +166,9 @@ export class Losses {
     return this.needs.expected(this.holes).some((range) => overlaps(range, after, before))
   }
 
-  /** Whether selected messages between these timestamps may be missing although they have not expired by age. */
+  /** Whether selected messages between these timestamps may be missing although they have not expired by age or size. */
   isIncomplete(selection: Selection, after: Timestamp, before: Timestamp): boolean {
-    const { storedHistory, policies, expected } = this.needs
+    const { storedHistory, policies, policyEnds, expected } = this.needs
     for (const { topic, removedTimestamp } of storedHistory.topics.withRemovals) {
       if (removedTimestamp <= after || selection.hides(topic, removedTimestamp)) continue
       if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs, topic)) return true
@@ -174,12 +176,26 @@ export class Losses {
     const { holes } = this
     const lacking = [...storedHistory.damage.narrowed(holes, selection), ...expected(holes)]
     if (lacking.length === 0 && storedHistory.untracked <= after) return false
+    const { forgotten, missed } = storedHistory
+    const missedUnder = new Map<string, Timestamp>()
     return filtersOf(selection).some((filter) => {
-      const from = Math.max(after, this.#oldestKeptOf(filter))
-      return (
-        Math.min(storedHistory.untracked, storedHistory.forgotten.of(filter, false, selection).timestamp) >
-          from || lacking.some((range) => overlaps(range, from, before))
+      const [removed, wanted] = [forgotten, missed].map(
+        (marks) => marks.of(filter, false, selection).timestamp,
       )
+      return this.#policiesOf(filter).some((policy) => {
+        const from = Math.max(
+          after,
+          this.#expiredUpTo(policy?.ageMs, filter),
+          policy ? policyEnds.known(policy) : 0,
+        )
+        if (lacking.some((range) => overlaps(range, from, before))) return true
+        if (Math.min(removed!, wanted!) <= from) return false
+        if (policy === undefined || filter === undefined) return true
+        // The losses may all be in topics of the filter's other policies.
+        if (!missedUnder.has(policy.filter))
+          missedUnder.set(policy.filter, missed.of(policy.filter).timestamp)
+        return missedUnder.get(policy.filter)! > from
+      })
     })
   }
 
@@ -212,17 +228,11 @@ export class Losses {
     )
   }
 
-  /**
-   * The timestamp up to which all of this filter's topics have expired by age. An undefined filter means broadcasts.
-   */
-  #oldestKeptOf(filter: string | undefined): Timestamp {
+  /** The policies that may apply to this filter's topics; undefined is the default. No filter means broadcasts. */
+  #policiesOf(filter: string | undefined): (RetentionPolicy | undefined)[] {
     const { policies } = this.needs
-    if (filter === undefined || isExactFilter(filter))
-      return this.#expiredUpTo(policies.of(filter)?.ageMs, filter)
-    const others = policies.overlapping(filter)
-    return Math.min(
-      ...[policies.covering(filter), ...others].map((policy) => this.#expiredUpTo(policy?.ageMs, filter)),
-    )
+    if (filter === undefined || isExactFilter(filter)) return [policies.of(filter)]
+    return [policies.covering(filter), ...policies.overlapping(filter)]
   }
 
   /**

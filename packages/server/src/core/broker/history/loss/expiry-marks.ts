@@ -44,6 +44,12 @@ export interface NamedLosses {
   readonly unnamed: Position
 }
 
+/** `ExpiryMarks` without their durable filters, as they are stored and sent. */
+export interface PolicyLosses {
+  readonly rows: ExpiryMarkRows
+  readonly byName: NamedLosses
+}
+
 const everything: Position = { index: Infinity, timestamp: Infinity }
 const byDefault = ''
 /** The key that stands for broadcasts, in place of a filter or topic. */
@@ -71,6 +77,8 @@ export class ExpiryMarks {
   #unnamed = origin
   /** The value of `PendingFilters.revision` at the last call of `trackOnly`. */
   #prunedFor: number | undefined
+  /** The filters of the policies at the last call of `addPolicies`. */
+  #inEffect: ReadonlySet<string> | undefined
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
 
@@ -186,10 +194,13 @@ export class ExpiryMarks {
 
   /**
    * Starts tracking losses separately for each new retention policy, which inherits the losses recorded so far under
-   * the default retention. Call before recording further losses.
+   * the default retention. So does one that was removed and set again. Call before recording further losses.
    */
   addPolicies(): void {
-    for (const { filter } of this.policies.all()) this.#advance(filter, origin)
+    const filters = this.policies.all().map(({ filter }) => filter)
+    for (const filter of filters)
+      this.#advance(filter, this.#inEffect?.has(filter) === false ? this.#get(byDefault) : origin)
+    this.#inEffect = new Set(filters)
   }
 
   /**

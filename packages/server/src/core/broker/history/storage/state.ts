@@ -1,7 +1,7 @@
 /** What the history stores besides its messages and topics. Backups and format 1 hold the same object. */
 import type { LogIndex, LossStatus, Timestamp } from '@jwp/protocol'
 import { Damage, type DamageRow } from '../loss/damage.js'
-import type { ExpiryMarkRows, NamedLosses } from '../loss/expiry-marks.js'
+import type { ExpiryMarkRows, NamedLosses, PolicyLosses } from '../loss/expiry-marks.js'
 import type { Skip, SkipOrigin, SkipTopics } from '../loss/skips.js'
 import type { Damaged } from '../segments/segment.js'
 import type { AgeMark } from '../values/message-ages.js'
@@ -16,7 +16,7 @@ export interface HistoryState {
   readonly tracked?: ExpiryMarkRows
   readonly skipOrigins?: readonly SkipOrigin[]
   readonly skipTopics?: readonly SkipTopics[]
-  readonly byName?: NamedLosses
+  readonly byName?: NamedLosses | undefined
   readonly damage?: readonly DamageRow[]
   /** The loss counts, stored so that operators still see them after a restart. */
   readonly losses?: readonly LossStatus[]
@@ -28,6 +28,8 @@ export interface HistoryState {
   /** Takes the place of `ends` from a migration until the server has started. */
   readonly formerChunks?: FormerChunks
   readonly untracked: Timestamp
+  /** Absent in state that releases up to feature level 7 wrote. */
+  readonly missed?: PolicyLosses | undefined
   readonly ages: readonly AgeMark[]
 }
 

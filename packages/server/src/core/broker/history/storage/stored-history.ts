@@ -37,6 +37,8 @@ interface Ends {
 export class StoredHistory {
   readonly topics = new TopicRows()
   readonly forgotten: ExpiryMarks
+  /** Those losses in `forgotten` whose messages had not expired. Only they can be a gap in a topic's history. */
+  readonly missed: ExpiryMarks
   readonly ages = new MessageAges()
   readonly damage: Damage
   readonly skips = new Skips()
@@ -45,11 +47,8 @@ export class StoredHistory {
   matches = new RecentMatches()
   /** A lower bound of the time between the previous process's last write and the opening of the store. */
   readonly downtimeMs: number
-  /**
-   * Up to this timestamp, messages that a policy should have kept may have been removed without a per-topic loss
-   * record.
-   */
-  untracked: Timestamp
+  /** The newest timestamp in `missed`, which is all that older releases know of it. */
+  untracked: Timestamp = 0
   /** The write in progress removes messages that ACLs or bans rejected when a partition healed. */
   isScreening = false
   /** The pending or running write includes history copied from another server. */
@@ -83,13 +82,14 @@ export class StoredHistory {
     const state = stored?.state as HistoryState | undefined
     this.downtimeMs = stored === undefined ? 0 : files.downtimeSince(stored.moment)
     this.forgotten = new ExpiryMarks(policies)
+    this.missed = new ExpiryMarks(policies)
     this.damage = new Damage(state?.damage)
     this.#coverage = state?.coverage ?? []
-    this.untracked = state?.untracked ?? 0
     this.earlierLosses = state?.losses ?? []
     if (state === undefined) return
     this.skips.add(state.skips, state.skipOrigins, state.skipTopics)
     this.forgotten.merge(state.forgotten, state.tracked, undefined, state.byName)
+    this.addMissed(state, Infinity)
     this.ages.add(state.ages, this.downtimeMs)
     const former = state.ends === undefined ? { chunks: state.formerChunks } : undefined
     this.ends = { index: state.ends?.index ?? 0, upTo: new Map(state.ends?.upTo), former }
@@ -141,6 +141,7 @@ export class StoredHistory {
       skipOrigins: skips.origins,
       skipTopics: skips.topics,
       untracked,
+      missed: untracked === 0 ? undefined : { rows: this.missed.rows, byName: this.missed.byName },
       forgotten,
       tracked,
       byName,
@@ -148,6 +149,17 @@ export class StoredHistory {
       ages: this.ages.marks,
       ends: { index: this.ends.index, upTo: [...this.ends.upTo] },
     }
+  }
+
+  /** Merges stored or copied records into `missed`. In those of an older release, any removal may have been a loss. */
+  addMissed(
+    from: Pick<HistoryState, 'byName' | 'forgotten' | 'missed' | 'untracked'>,
+    upTo: Timestamp,
+  ): void {
+    const timestamp = Math.min(from.untracked, upTo)
+    const { rows, byName } = from.missed ?? { rows: from.forgotten, byName: from.byName }
+    if (timestamp > 0) this.missed.merge(rows, [], { index: 0, timestamp }, byName)
+    this.untracked = Math.max(this.untracked, timestamp)
   }
 
   /** Makes readers open their scans again. */
