@@ -100,7 +100,7 @@ const aclRows: readonly Row[] = [
     ...destructive,
   },
   {
-    name: 'POST /access: other rules, then deny 105,000 filters under 4,000 rules',
+    name: 'POST /access: deny 105,000 filters under 4,000 rules',
     prepare: async (stage) => {
       await denySites(stage)
       await subscribeToSites(stage)

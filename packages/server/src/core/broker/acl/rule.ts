@@ -36,9 +36,13 @@ export const outgrowsPatterns = ({ username, clientId = '' }: Subject): boolean 
 const beyondWildcard = /^\$|\//
 
 /** False if none of the rule's filters overlaps this one. That is cheaper to find out than its filters. */
-export const mayOverlap = (rule: Rule, subject: Subject, filter: string): boolean =>
-  filtersOverlap(rule.pattern, filter) ||
-  (rule.levels !== undefined && rule.isDenying && outgrowsPatterns(subject))
+export function mayOverlap({ pattern, levels, isDenying }: Rule, subject: Subject, filter: string): boolean {
+  if (filtersOverlap(pattern, filter)) return true
+  if (levels === undefined || !isDenying) return false
+  // Whatever the values are, the levels before the first wildcard stay.
+  const head = pattern.slice(0, Math.max(0, pattern.indexOf('+')))
+  return (head === '' || filtersOverlap(`${head}#`, filter)) && outgrowsPatterns(subject)
+}
 
 /** A value that is one ordinary level: it cannot add levels or wildcards, or name a reserved topic. */
 const oneLevel = /^[^$/+#][^/+#]*$/
