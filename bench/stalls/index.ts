@@ -12,6 +12,7 @@ export const stallsUsage = `npm run bench -- stalls [PATTERN…] [options]      
     PATTERN        only the rows that match this regular expression; --skip PATTERN leaves rows out
     --size LIST    shares of the full size, from 0.1 to 1 (default: 0.1,1)
     --after LIST   what precedes each row (default: ${everyDisturbance.join(',')})
+    --strict       run the servers in strict mode, with fsync
     --keep FOLDER  keep the filled data there, and reuse it in later runs, one at a time
     --profile      show where the longest turn and its server spent their time; this slows them down
     --no-restore   do not restore the data after a row that deletes some: faster, but later rows find less
@@ -27,6 +28,7 @@ export async function runStalls(args: string[]): Promise<number> {
       size: { type: 'string', default: '0.1,1' },
       after: { type: 'string', default: everyDisturbance.join(',') },
       skip: { type: 'string', multiple: true, default: [] },
+      strict: { type: 'boolean', default: false },
       keep: { type: 'string' },
       profile: { type: 'boolean', default: false },
       'no-restore': { type: 'boolean', default: false },

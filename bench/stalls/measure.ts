@@ -30,6 +30,7 @@ export interface BenchOptions {
   /** A folder for the filled data, which later runs reuse. */
   readonly keep?: string | undefined
   readonly profile: boolean
+  readonly strict: boolean
   /** Whether the data is restored after a destructive row. */
   readonly restore: boolean
 }
@@ -44,8 +45,8 @@ export class Bench {
     size: number,
     private readonly options: BenchOptions,
   ) {
-    this.#stage = new Stage(size)
-    this.#copy = join(options.keep ?? this.#stage.servers.folder, `size-${size}`)
+    this.#stage = new Stage(size, options.strict)
+    this.#copy = join(options.keep ?? this.#stage.servers.folder, `${options.strict ? 'strict' : 'size'}-${size}`)
   }
 
   async fill(): Promise<void> {

@@ -29,7 +29,10 @@ export class Servers {
   readonly #probes = new Map<number, Probe>()
   readonly #listener = createServer((socket) => void this.#probeConnected(socket))
 
-  constructor(private readonly logBytes: number) {
+  constructor(
+    private readonly logBytes: number,
+    readonly isStrict: boolean,
+  ) {
     // The data takes gigabytes, so remove it also if the run is interrupted.
     process.once('exit', () => rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 }))
   }
@@ -44,6 +47,10 @@ export class Servers {
 
   get running(): readonly number[] {
     return this.ports.filter((port) => this.#running.has(port))
+  }
+
+  dataOf(port: number): string {
+    return join(this.#data, `${port}`)
   }
 
   /** @param copy a folder that `save` has written; undefined: start empty */
@@ -87,7 +94,7 @@ export class Servers {
   /** Starts a fourth, empty server, and waits until it has copied the history. */
   async join(): Promise<void> {
     const port = this.#ports[3]!
-    rmSync(join(this.#data, `${port}`), { recursive: true, force: true })
+    rmSync(this.dataOf(port), { recursive: true, force: true })
     this.#startServer(port, ['-rh', host, '-rp', `${this.rootPort}`, '-s', 'bench'])
     await until(() => slowly(isHealthy(port)), 'the new server has the log', limitMs)
     const hasHistory = async (): Promise<boolean> =>
@@ -182,7 +189,7 @@ export class Servers {
         ...joining,
       ],
       ...['--clock', `${host}:${this.#ports[4]}`, '--operator-token', operatorToken, '--no-balance'],
-      ...['--data', join(this.#data, `${port}`), '--data-sync', 'off'],
+      ...['--data', this.dataOf(port), ...(this.isStrict ? ['--strict'] : ['--data-sync', 'off'])],
       ...['--retention-bytes', `${this.logBytes}`, '--retention-age', '1d'],
       // A stall is to be measured, and must not cause a failover.
       ...['--silence-limit', '30s', '--client-silence', '1h', '--max-connections-per-address', '100000'],

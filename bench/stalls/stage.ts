@@ -26,8 +26,11 @@ export class Stage {
   #serial = 0
 
   /** @param size 1: a million messages */
-  constructor(readonly size: number) {
-    this.servers = new Servers(this.scaled(128 * 1_048_576))
+  constructor(
+    readonly size: number,
+    isStrict: boolean,
+  ) {
+    this.servers = new Servers(this.scaled(128 * 1_048_576), isStrict)
   }
 
   scaled(count: number): number {

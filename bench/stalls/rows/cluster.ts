@@ -1,4 +1,6 @@
 /** What happens without a request: timers, failures, and servers that join. */
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { pause } from '../../processes.js'
 import { inParallel } from '../clients.js'
 import { counts, deviceLogin, text } from '../fill.js'
@@ -21,6 +23,19 @@ const crowdRows = (who: string, connect: (stage: Stage, k: number) => Promise<un
     run: (stage) => end(stage).then(() => pause(graceMs)),
   }))
 
+/** Removes files of one segment of the root's history, and replays what was in it. */
+const damageRow = (what: string, kinds: readonly string[]): Row => ({
+  name: `Damage: ${what}`,
+  isDestructive: true,
+  run: async (stage) => {
+    const { servers } = stage
+    for (const kind of kinds) rmSync(join(servers.dataOf(servers.rootPort), 'history', `0000000004.${kind}`))
+    const client = await stage.json()
+    await client.ask({ command: 'SUBSCRIBE', filters: ['fleet/7/state'], from: { time: 0 } }, 'REPLAYED')
+    await pause(5_000)
+  },
+})
+
 export const clusterRows: readonly Row[] = [
   { name: 'Nothing, for a second', run: () => pause(1_000) },
   { name: 'Timers, for 65 s', run: () => pause(65_000) },
@@ -34,6 +49,21 @@ export const clusterRows: readonly Row[] = [
       await servers.revive()
     },
   },
+  {
+    name: 'Server: one returns after the log has moved on',
+    isDestructive: true,
+    needsAll: true,
+    prepare: async (stage) => {
+      const { servers } = stage
+      await servers.kill(servers.ports.find((port) => port !== servers.rootPort)!)
+      const activity = { text: text.repeat(1_000) }
+      await (await stage.json()).publish(stage.scaled(3_000), () => ({ topic: 'bulk', activity }))
+    },
+    run: ({ servers }) => servers.revive(),
+  },
+  damageRow('a segment is lost', ['segment']),
+  damageRow('an index is lost', ['index']),
+  damageRow('a segment and its index are lost', ['segment', 'index']),
   {
     name: 'Expiry: as many retained values as devices, at once',
     isDestructive: true,
@@ -61,6 +91,22 @@ export const clusterRows: readonly Row[] = [
     prepare: (stage) => inParallel(stage.scaled(crowd), () => subscribe(stage)),
     run: (stage) => stage.post('/messages', { topic: 'news', payload: text }),
   })),
+  {
+    name: 'Crowd: devices get 100 messages at QoS 0',
+    needsAll: true,
+    prepare: (stage) =>
+      inParallel(stage.scaled(crowd), async () => (await stage.mqtt()).subscribe(['news'], 0)),
+    run: async (stage) => (await stage.json()).publish(100, () => ({ topic: 'news', activity: { text } })),
+  },
+  {
+    name: 'Crowd: users join one room',
+    isDestructive: true,
+    run: (stage) =>
+      inParallel(stage.scaled(crowd / 10), async (k) => {
+        const client = await stage.json({ username: `device-${k}`, secret })
+        await client.ask({ command: 'JOIN_ROOM', id: 1, topic: 'hall' }, 'ROOM_UPDATED')
+      }),
+  },
   ...crowdRows('devices with wills', (stage, k) =>
     stage.mqtt({
       ...deviceLogin(k),

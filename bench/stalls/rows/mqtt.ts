@@ -48,6 +48,16 @@ export const mqttRows: readonly Row[] = [
     (await client.subscribe(['firmware/#'])).receive(stage.scaled(counts.images)),
   ),
   row('SUBSCRIBE: a wildcard that matches nothing', (client) => client.subscribe(['+/none'])),
+  {
+    name: 'MQTT SUBSCRIBE: 1,000 wildcards, in a session that resumes and ends',
+    run: async (stage) => {
+      const login = { ...deviceLogin(1), clientId: 'hub' }
+      const filters = Array.from({ length: 1_000 }, (_, k) => `+/${k}/none`)
+      await (await (await stage.mqtt(login)).subscribe(filters)).disconnect()
+      await (await stage.mqtt(login)).disconnect()
+      await stage.mqtt({ ...login, clean: true, properties: {} })
+    },
+  },
   row('SUBSCRIBE: $SYS/#', async (client) => (await client.subscribe(['$SYS/#'])).receive(1)),
   row('SUBSCRIBE: 100 jobs of a long backlog', async (client) => {
     await (await client.subscribe(['$share/long-2/jobs/2/#'])).receive(100)

@@ -152,7 +152,7 @@ const serverRows: readonly Row[] = [
     run: (stage) => stage.post('/level', { level: newestLevel }, 409),
   },
   {
-    name: 'POST /promote: refused outside strict mode',
+    name: 'POST /promote: refused in a working cluster',
     run: (stage) => stage.post('/promote', { acceptLoss: true }, 409),
   },
   {
