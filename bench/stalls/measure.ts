@@ -76,12 +76,12 @@ export class Bench {
       (error: Error) => `failed: ${error.message.replace(/\s+/g, ' ')}`,
     )
     const isAtRest = await servers.rest()
-    const reports = (await servers.ask('end')).sort((a, b) => b.longestOwnMs - a.longestOwnMs)
+    const reports = (await servers.ask('end')).sort((a, b) => b.longestMs - a.longestMs)
     stage.closeClients()
     this.#isIntact = !this.options.restore || (row.isDestructive !== true && isAtRest)
     return {
       ...reports[0]!,
-      longestMs: Math.max(...reports.map(({ longestMs }) => longestMs)),
+      longestOwnMs: Math.max(...reports.map(({ longestOwnMs }) => longestOwnMs)),
       totalMs: reports.reduce((sum, { totalMs }) => sum + totalMs, 0),
       trouble: failure ?? (isAtRest ? undefined : 'the servers did not come to rest'),
     }

@@ -16,7 +16,7 @@ export interface ProbeReport {
   readonly totalMs: number
   /** The longest turn without a full garbage collection. */
   readonly longestOwnMs: number
-  /** After `begin-profile` and `end`: the functions that took most of that turn, and of all turns. */
+  /** After `begin-profile` and `end`: the functions that took most of the longest turn, and of all turns. */
   readonly profile?: { readonly longest: string; readonly total: string }
 }
 
@@ -65,10 +65,11 @@ async function answer(request: ProbeRequest): Promise<ProbeReport> {
   const own = longestOf(
     turns.filter(({ fromMs, toMs }) => !collectionsMs.some((ms) => fromMs <= ms && ms <= toMs)),
   )
-  const report: ProbeReport = { longestMs: longestOf(turns).cpuMs, longestOwnMs: own.cpuMs, totalMs }
+  const longest = longestOf(turns)
+  const report: ProbeReport = { longestMs: longest.cpuMs, longestOwnMs: own.cpuMs, totalMs }
   if (request === 'end' && session !== undefined) {
     const originUs = Number(process.hrtime.bigint() / 1_000n) - 1_000 * performance.now()
-    const [from, to] = [originUs + 1_000 * own.fromMs, originUs + 1_000 * own.toMs]
+    const [from, to] = [originUs + 1_000 * longest.fromMs, originUs + 1_000 * longest.toMs]
     const { profile } = await session.post('Profiler.stop')
     session.disconnect()
     session = undefined
@@ -93,7 +94,7 @@ async function startProfile(): Promise<void> {
 const longestOf = (some: readonly Turn[]): Turn =>
   some.reduce((a, b) => (b.cpuMs > a.cpuMs ? b : a), { cpuMs: 0, fromMs: 0, toMs: 0 })
 
-/** The branches of the call tree that have a tenth of the samples in this time, with their percentages. */
+/** The branches of the call tree that have a twentieth of the samples in this time, with their percentages. */
 function topOf(
   { nodes, samples = [], timeDeltas = [], startTime }: Profiler.Profile,
   from: number,
@@ -115,7 +116,7 @@ function topOf(
   const all = sum(nodes[0]!.id)
   const below = (id: number): string[] =>
     (byId.get(id)!.children ?? [])
-      .filter((child) => counts.get(child)! > all / 10)
+      .filter((child) => counts.get(child)! > all / 20)
       .flatMap((child) => {
         const [name, rest] = [byId.get(child)!.callFrame.functionName, below(child)]
         if (plumbing.test(name) && rest.length > 0) return rest
