@@ -192,7 +192,9 @@ export function* splitRows(whole: SnapshotRows, maxRows: number): Generator<Snap
 /** The inverse of `splitRows`. */
 export function joinRows(parts: readonly SnapshotRows[]): SnapshotRows {
   return assemble((each) => {
-    const rows = parts.flatMap((part) => rowsIn(part, each))
+    // `flatMap` is ten times slower.
+    const rows: unknown[] = []
+    for (const part of parts) for (const row of rowsIn(part, each)) rows.push(row)
     return each.isOptional && rows.length === 0 ? undefined : rows
   })
 }

@@ -17,6 +17,7 @@ import {
   joinParts,
   type DroppedEntries,
   type Republish,
+  type StagedTable,
   type StoredTable,
   type TableProjection,
 } from './common/projection.js'
@@ -101,6 +102,11 @@ export class BrokerTables {
       }
     })
     return { ...tables, records }
+  }
+
+  stage(): StagedTable & { readonly staged: ReadonlyMap<TableProjection, StagedTable> } {
+    const staged = new Map(this.#all.flatMap((each) => (each.stage ? [[each, each.stage()] as const] : [])))
+    return { staged, add: (part) => staged.forEach((table) => table.add(part)) }
   }
 
   beforeSnapshot(): () => void {

@@ -17,7 +17,7 @@ import type {
 } from '@jwp/protocol'
 import type { Steps } from '../base/turn-budget.js'
 import type { LogFollower } from './log/log-follower.js'
-import type { LogProjection } from './log/log-projection.js'
+import type { LogProjection, Restart } from './log/log-projection.js'
 import type { TableChanges, Tables } from './storage/store-change.js'
 import type { LinkOwner } from './tree/link-owner.js'
 import type { TreeListener } from './tree/tree-listener.js'
@@ -80,6 +80,8 @@ export interface ReplicationHost {
     ): TableChanges
     /** Validates the table rows of a snapshot, which the wire decoder does not fully check. @throws RangeError */
     checked<Rows extends Tables>(tables: Rows): Rows
+    /** Begins to build the tables of an arriving snapshot beside the current ones. `add` takes its checked parts. */
+    stage(): { add(part: Tables): void; readonly staged: NonNullable<Restart['staged']> }
     /**
      * Called before a snapshot replaces the tables. The returned function is called afterwards, to republish what the
      * snapshot lacks.

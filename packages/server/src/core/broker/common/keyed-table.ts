@@ -16,7 +16,13 @@ import {
 import { mapInSteps, sortInSteps } from '../../base/in-steps.js'
 import { finish, type Steps } from '../../base/turn-budget.js'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
-import type { DroppedEntries, StoredTable, TableProjection } from './projection.js'
+import {
+  stagedFor,
+  type DroppedEntries,
+  type StagedTable,
+  type StoredTable,
+  type TableProjection,
+} from './projection.js'
 import { UndoMap } from './undo-map.js'
 
 /** Name and key together must fit an LMDB key: 1,978 bytes. Rows must survive MessagePack, and are never mutated. */
@@ -47,6 +53,10 @@ function* sortedRecords(
 
 const asRecords = (name: string, rows: Iterable<readonly [string, unknown]>): Pick<Tables, 'records'> =>
   finish(sortedRecords(name, rows))
+
+export interface StagedRows<Row> extends StagedTable {
+  readonly rows: Map<string, Row>
+}
 
 export abstract class KeyedTable<Row> implements TableProjection {
   readonly #map = new UndoMap<string, Row>((key, row, before) => {
@@ -94,8 +104,28 @@ export abstract class KeyedTable<Row> implements TableProjection {
     return asRecords(this.stored.name, new Map(changes))
   }
 
-  restart({ base }: Restart): void {
-    this.#map.replace(this.stored.toRecords(base))
+  /** @param onRow is called for each row that is added */
+  stage(onRow?: (key: string, row: Row) => void): StagedRows<Row> {
+    const rows = new Map<string, Row>()
+    const add = (part: Tables): void => {
+      for (const [key, row] of this.stored.toRecords(part)) {
+        rows.set(key, row)
+        onRow?.(key, row)
+      }
+    }
+    return { rows, add }
+  }
+
+  restart(restart: Restart): void {
+    const { rows } = stagedFor(this, restart)
+    if (this.written === undefined) return this.adopt(rows)
+    this.#map.replace(rows)
+    this.#revision++
+  }
+
+  /** Replaces the rows without calling `written`. */
+  protected adopt(rows: Map<string, Row>): void {
+    this.#map.adopt(rows)
     this.#revision++
   }
 

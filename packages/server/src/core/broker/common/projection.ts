@@ -13,7 +13,7 @@ import type {
   Tombstone,
 } from '@jwp/protocol'
 import type { Steps } from '../../base/turn-budget.js'
-import type { LogProjection } from '../../replication/services.js'
+import type { LogProjection, Restart } from '../../replication/services.js'
 import type { TableChanges, Tables } from '../../replication/services.js'
 import type { UnmergedChanges } from './retained-change.js'
 
@@ -32,6 +32,24 @@ export interface TableProjection extends Omit<LogProjection, keyof RequiredHooks
    * republishes the local changes that must not be lost. Without this method, the snapshot wins.
    */
   beforeSnapshot?(republish: Republish): () => void
+  /** A table that can be large builds a snapshot's rows part by part, and `restart` swaps them in (`stagedFor`). */
+  stage?(): StagedTable
+}
+
+/** The rows of a snapshot, and their indexes. They must not affect the server, since the snapshot may never be complete. */
+export interface StagedTable {
+  add(part: Tables): void
+}
+
+/** The staged rows for this restart. A restart from the disk has none yet, and builds them at once. */
+export function stagedFor<Staged extends StagedTable>(
+  table: { stage(): Staged } & LogProjection,
+  { base, staged }: Restart,
+): Staged {
+  if (staged?.has(table) === true) return staged.get(table) as Staged
+  const whole = table.stage()
+  whole.add(base)
+  return whole
 }
 
 /** The entries after `after`, up to `upTo`. */

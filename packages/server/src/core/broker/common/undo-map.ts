@@ -12,7 +12,7 @@ interface Step<Key, Row> {
 }
 
 export class UndoMap<Key, Row> {
-  readonly #rows = new Map<Key, Row>()
+  #rows = new Map<Key, Row>()
   /** The undo log, oldest change first. */
   #steps: Step<Key, Row>[] = []
 
@@ -66,6 +66,12 @@ export class UndoMap<Key, Row> {
     this.#steps = []
     for (const key of [...this.#rows.keys()]) this.#write(key, undefined)
     for (const [key, row] of rows) this.#write(key, row)
+  }
+
+  /** As `replace`, but takes over the map, and does not call `onWrite`. */
+  adopt(rows: Map<Key, Row>): void {
+    this.#steps = []
+    this.#rows = rows
   }
 
   #write(key: Key, row: Row | undefined, before = this.#rows.get(key)): void {

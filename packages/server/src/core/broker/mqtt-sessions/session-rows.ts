@@ -1,7 +1,8 @@
 /** The storage of persistent sessions: small rows under `SESSION/PART`, so that a change copies little. */
 import { count, type Check, type LogIndex } from '@jwp/protocol'
-import { KeyedTable, keyedTable } from '../common/keyed-table.js'
-import type { StoredTable } from '../common/projection.js'
+import type { Restart } from '../../replication/services.js'
+import { KeyedTable, keyedTable, type StagedRows } from '../common/keyed-table.js'
+import { stagedFor, type StoredTable } from '../common/projection.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
 import * as rows from './rows.js'
@@ -117,12 +118,12 @@ export abstract class SessionRows extends KeyedTable<unknown> {
    * does not, and for packet ids. Quota claims have the same keys as rows.
    */
   readonly usage = { count: new Usage(), stored: new Usage(), live: new Usage(), ids: new Usage() }
-  readonly #parts = new Map<string, SessionParts>()
-  readonly #sessions = new Map<string, rows.SessionRow>()
-  readonly #connectedAt = new Map<string, number>()
-  readonly #shares = new Map<string, number>()
+  #parts = new Map<string, SessionParts>()
+  #sessions = new Map<string, rows.SessionRow>()
+  #connectedAt = new Map<string, number>()
+  #shares = new Map<string, number>()
   /** The row keys of the wills, by topic. Most topics have one will, which then needs no set. */
-  readonly #wills = new Map<string, string | Set<string>>()
+  #wills = new Map<string, string | Set<string>>()
   /**
    * The number of records of possibly resent messages, plus the number of sessions that may still create such records.
    */
@@ -220,6 +221,30 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     from.#parts.get(key)?.forEach((row, name) => this.put(0, `${key}/${name}`, row))
   }
 
+  override stage(): StagedRows<unknown> & { readonly indexes: SessionRows } {
+    const indexes: SessionRows = new StagedSessions()
+    return { ...super.stage((path, row) => indexes.written(path, row)), indexes }
+  }
+
+  override restart(restart: Restart): void {
+    const { rows: paths, indexes } = stagedFor(this, restart)
+    const [oldPaths, oldParts] = [this.rows, this.#parts]
+    this.adopt(paths)
+    this.#parts = indexes.#parts
+    this.#sessions = indexes.#sessions
+    this.#connectedAt = indexes.#connectedAt
+    this.#shares = indexes.#shares
+    this.#wills = indexes.#wills
+    this.#resending = indexes.#resending
+    for (const quota of quotaNames)
+      this.usage[quota].adopt(indexes.usage[quota], (path) => oldPaths.has(path) || paths.has(path))
+    for (const parts of [oldParts, this.#parts])
+      for (const key of parts.keys()) {
+        this.onPending(key)
+        this.onLifecycle(key)
+      }
+  }
+
   protected set<Part extends keyof Parts>(
     index: LogIndex,
     key: string,
@@ -293,6 +318,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     if (row.resendsUntil !== undefined) this.#resending += more
     if (row.endedAt === undefined) add(this.#connectedAt, row.home, more)
   }
+}
+
+/** Only the indexes of a snapshot's rows. */
+class StagedSessions extends SessionRows {
+  apply(): void {}
 }
 
 function add(counts: Map<string, number>, key: string, more: number): void {

@@ -10,7 +10,7 @@ interface Claim {
 }
 
 export class Usage {
-  readonly #amounts = new Map<string, number>()
+  #amounts = new Map<string, number>()
   /** Claims: amounts that this server has admitted and the log has not applied yet, by row key, oldest first. */
   readonly #claims = new Map<string, Claim>()
   #total = 0
@@ -51,6 +51,17 @@ export class Usage {
 
   set(user: string, amount: number): void {
     this.add(user, amount - this.of(user))
+  }
+
+  /**
+   * Takes over the amounts of a staged table, which has no claims.
+   * @param hasArrived whether the claim with this key is to be released
+   */
+  adopt(staged: Usage, hasArrived?: (key: string) => boolean): void {
+    ;[this.#amounts, this.#total, this.#heaviest] = [staged.#amounts, staged.#total, undefined]
+    for (const [key, { user, amount }] of this.#claims)
+      if (hasArrived?.(key) === true) this.#claims.delete(key)
+      else this.add(user, amount)
   }
 
   /** Reserves this amount until `settle`, so that requests in flight cannot all be granted the same capacity. */

@@ -37,8 +37,10 @@ import type { Restart, TableChanges, Tables } from '../../replication/services.j
 import { bodyOf } from '../common/keyed-table.js'
 import {
   keyed,
+  stagedFor,
   type DroppedEntries,
   type Republish,
+  type StagedTable,
   type StoredTable,
   type TableProjection,
 } from '../common/projection.js'
@@ -95,7 +97,7 @@ export class Retained implements TableProjection {
   /** Quota usage by publishing user: the size of the retained messages, and the heap that their topics take. */
   readonly usage = { bytes: new Usage(), topics: new Usage() }
   /** The lifetimes of the rows that have one, in milliseconds. */
-  readonly expiring = new Map<RetainedRow, number>()
+  expiring = new Map<RetainedRow, number>()
   /** The retained messages by topic, in log order. */
   #rows = new Map<string, RetainedRow>()
   /** Undo steps within the retained log, oldest first. */
@@ -282,9 +284,13 @@ export class Retained implements TableProjection {
 
   truncateTo(end: LogIndex): void {
     if ((this.#steps.at(-1)?.index ?? 0) <= end) return
-    for (const { index, topic } of this.#steps) if (index > end) this.#undone.add(topic)
-    this.#replace(this.#tableAt(end))
-    this.#steps = this.#steps.filter(({ index }) => index <= end)
+    const rows = this.#tableAt(end)
+    const undone = this.#steps.splice(firstWhere(this.#steps, ({ index }) => index > end))
+    for (const topic of new Set(undone.map((step) => step.topic))) {
+      this.#undone.add(topic)
+      this.#exchange(topic, rows.get(topic))
+    }
+    this.#reorder(rows)
   }
 
   settle(settled: LogIndex): void {
@@ -317,18 +323,36 @@ export class Retained implements TableProjection {
     return () => retainedMerge.keep(this)
   }
 
+  stage(): StagedTable & { readonly table: Retained; readonly members: ReadonlySet<RetainedRow> } {
+    const members = new Set<RetainedRow>()
+    const count = (row: RetainedRow, sign: 1 | -1): void => void members[sign === 1 ? 'add' : 'delete'](row)
+    const table = new Retained({ ...this.needs, memberRows: { count } })
+    const add = ({ retained }: Tables): void => {
+      for (const row of retained) {
+        table.#exchange(row.topic, row)
+        table.#rows.set(row.topic, row)
+      }
+    }
+    return { table, members, add }
+  }
+
   /** Must run before `RetainedClears` restarts, since it reads that table's old rows. */
   restart(restart: Restart): void {
-    const { retained, index } = restart.base
     if (restart.common < this.#settled)
       for (const change of this.#changesSince(restart))
         // Room members need no merge, since their servers publish them again.
         if (!this.#undone.has(change.topic) && !isMemberTopic(change.topic))
           this.#unmerged.set(change.topic, change)
     this.#undone.clear()
-    this.#settled = index
-    this.#replace(new Map(retained.map((row) => [row.topic, row])))
+    this.#settled = restart.base.index
     this.#steps = []
+    const { table, members } = stagedFor(this, restart)
+    for (const row of this.#rows.values()) if (isMemberTopic(row.topic)) this.needs.memberRows.count(row, -1)
+    for (const row of members) this.needs.memberRows.count(row, 1)
+    this.usage.bytes.adopt(table.usage.bytes)
+    this.usage.topics.adopt(table.usage.topics)
+    ;[this.#tree, this.#bytes, this.expiring] = [table.#tree, table.#bytes, table.expiring]
+    this.#reorder(table.#rows)
   }
 
   /** This server's changes after the common log prefix. Later ones supersede earlier ones. */
@@ -475,14 +499,20 @@ export class Retained implements TableProjection {
     return isOrdered ? rows : new Map([...rows].sort(([, a], [, b]) => a.index - b.index))
   }
 
-  #replace(rows: Map<string, RetainedRow>): void {
-    for (const [topic, row] of this.#rows) if (rows.get(topic) !== row) this.#count(row, -1)
-    for (const [topic, row] of rows) if (this.#rows.get(topic) !== row) this.#count(detachLine(row), 1)
+  /** Updates the totals and the index for the topic's next row, but not the rows. */
+  #exchange(topic: string, row: RetainedRow | undefined): void {
+    const before = this.#rows.get(topic)
+    if (row === before) return
+    this.#count(before, -1)
+    this.#count(detachLine(row), 1)
+    if (row === undefined) this.#tree.delete(topic)
+    else this.#tree.set(topic, topic)
+  }
+
+  #reorder(rows: Map<string, RetainedRow>): void {
     this.#rows = rows
     this.#orders++
     this.#searches.clear()
-    this.#tree = new TopicTree()
-    for (const topic of rows.keys()) this.#tree.set(topic, topic)
   }
 
   /** Adds a row to the usage totals, or subtracts it. @returns the row's owner */

@@ -18,6 +18,8 @@ export interface Restart {
   readonly commonWithRoot?: LogIndex
   /** Each publisher's last sequence number in the compacted part of the old log. */
   readonly droppedBefore: StoredBase['marks']
+  /** What the projections have built from the snapshot's parts while they arrived, by projection. */
+  readonly staged?: ReadonlyMap<LogProjection, unknown>
 }
 
 export interface LogProjection {

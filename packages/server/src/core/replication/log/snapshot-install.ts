@@ -7,9 +7,11 @@ import {
   type PublisherId,
   type PublisherMark,
   type ServerMessageOf,
+  type SnapshotRows,
   lineageEnd,
   maxSnapshotBytes,
 } from '@jwp/protocol'
+import type { ReplicationHost } from '../host.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { LogIntake } from './log-intake.js'
 import { restoring, type DroppedBranch } from './publisher-numbers.js'
@@ -25,11 +27,14 @@ export interface SnapshotInstallNeeds extends LogParts {
   readonly uplink: Pick<Uplink, 'again'>
 }
 
+type Staging = ReturnType<ReplicationHost['tables']['stage']>
+
 /** The most terms of the replaced log that a `skip` entry lists, which keeps the entry small. */
 const maxOriginTerms = 100
 
 export class SnapshotInstall implements TreeListener {
   #intake: SnapshotIntake
+  #staging: Staging | undefined
   /** Our retained log begins after its common prefix with the root's log, so the parent must send a snapshot. */
   #isDue = false
   /** The parent has begun to send its log, so a snapshot from it would be a protocol error. */
@@ -67,6 +72,7 @@ export class SnapshotInstall implements TreeListener {
   parentLost(): void {
     this.#isDue = false
     this.#intake = this.#newIntake()
+    this.#staging = undefined
   }
 
   /** Call when log entries arrive from the parent. @throws RangeError if a snapshot had to come first */
@@ -78,8 +84,10 @@ export class SnapshotInstall implements TreeListener {
   /** @throws RangeError if the part is unexpected */
   partReceived(message: ServerMessageOf<'SNAPSHOT_PART'>): void {
     this.#assertExpected()
-    // Validate each part as it arrives, so that the turn that installs the snapshot need not.
-    this.#intake.add(this.needs.host.tables.checked(message))
+    // Validate and index each part as it arrives, so that the turn that installs the snapshot need not.
+    const part = this.needs.host.tables.checked(message)
+    this.#intake.add(part)
+    this.#stage(part)
   }
 
   /** @throws RangeError if the snapshot is unexpected or incomplete */
@@ -87,17 +95,26 @@ export class SnapshotInstall implements TreeListener {
     this.#assertExpected()
     if (lineageEnd(message.lineage) !== message.index)
       throw new RangeError('SNAPSHOT ends elsewhere than its lineage')
-    const snapshot = this.#intake.complete(this.needs.host.tables.checked(message))
+    const part = this.needs.host.tables.checked(message)
+    const snapshot = this.#intake.complete(part)
+    const { staged } = this.#stage(part)
+    this.#staging = undefined
     this.#isDue = false
     this.#hasLogBegun = true
-    this.#install(snapshot)
+    this.#install(snapshot, staged)
+  }
+
+  #stage(part: SnapshotRows): Staging {
+    this.#staging ??= this.needs.host.tables.stage()
+    this.#staging.add(part)
+    return this.#staging
   }
 
   #assertExpected(): void {
     if (this.#hasLogBegun) throw new RangeError('SNAPSHOT comes after the log has begun')
   }
 
-  #install(snapshot: Snapshot): void {
+  #install(snapshot: Snapshot, staged: Staging['staged']): void {
     const { log, truncation, followers, projections, persistence, intake, children, uplink } = this.needs
     const { deadpool, host } = this.needs
     const common = log.commonWith(snapshot.lineage)
@@ -114,7 +131,7 @@ export class SnapshotInstall implements TreeListener {
     const isLost = common < log.base
     const describe = isLost ? host.describeDropped(commonWithRoot) : undefined
     const republish = host.tables.beforeSnapshot()
-    projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore })
+    projections.restart({ base: snapshot, common, commonWithRoot, droppedBefore, staged })
     log.restart(snapshot)
     followers.restartAt(snapshot.index)
     persistence.restarted({ ...snapshot, ...log.baseline() })
