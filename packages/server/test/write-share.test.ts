@@ -20,7 +20,7 @@ test('a large fan-out is written over several turns, in order, and a small one a
   )
   const send = (text: string, count = sockets.length): void => {
     for (const socket of sockets.slice(0, count)) {
-      share.admit(socket)
+      share.admit(socket, text.length)
       socket.write(text)
     }
     share.turnEnded()
@@ -35,4 +35,10 @@ test('a large fan-out is written over several turns, in order, and a small one a
   t.deepEqual(new Set(received), new Set(['ab']))
   send('c', writesPerTurn)
   t.is(calls, 5 * writesPerTurn + 1)
+  calls = 0
+  send('d'.repeat(16_384), writesPerTurn)
+  for (const quarters of [1, 2, 3, 4]) {
+    t.is(calls, (quarters * writesPerTurn) / 4, 'long writes count fourfold')
+    await nextTurn()
+  }
 })

@@ -19,7 +19,7 @@ export class ClientShell {
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
   readonly #buffer = new WriteBuffer()
-  readonly #writes = new WriteShare()
+  readonly writes = new WriteShare()
   readonly #closes: CloseShare
   readonly buffers: BufferWatch
   #maxRate: number | undefined
@@ -48,7 +48,7 @@ export class ClientShell {
   }
 
   turnEnded(): void {
-    this.#writes.turnEnded()
+    this.writes.turnEnded()
     this.#closes.turnEnded()
   }
 
@@ -176,7 +176,7 @@ export class ClientShell {
       else {
         lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
         if (unsentBytes > 0) lines = this.#buffer.copyOut(lines)
-        this.#writes.admit(connection)
+        this.writes.admit(connection, lines.length)
         connection.write(lines)
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length

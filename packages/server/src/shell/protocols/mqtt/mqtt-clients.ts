@@ -26,7 +26,7 @@ export class MqttClients {
   constructor(
     private readonly clients: Pick<
       ClientShell,
-      'buffers' | 'connectionOf' | 'counters' | 'opened' | 'countMessage'
+      'buffers' | 'connectionOf' | 'counters' | 'opened' | 'countMessage' | 'writes'
     >,
     private readonly handle: (input: ServerInput) => void,
     private readonly maxPacketBytes: number,
@@ -146,6 +146,7 @@ export class MqttClients {
             { version, maximumPacketSize: Infinity },
             this.maxPacketBytes,
           ))
+    if (shared !== undefined) this.clients.writes.admit(connection, bytes.length)
     if (inserts === undefined) return this.#writeBytes(client, connection, bytes, sharers)
     let from = 0
     for (const [at, payload] of inserts) {
