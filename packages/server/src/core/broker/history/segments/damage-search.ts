@@ -5,7 +5,7 @@ import type { Bounds } from '../values/scan.js'
 import type { Posting, StoredRecord, Window } from './record.js'
 import { willBeCopied } from './repair.js'
 import type { Damaged, Segment } from './segment.js'
-import { indexedIn, type Segments } from './segments.js'
+import type { Segments } from './segments.js'
 import { addLive, startOf, type Stretch } from './series.js'
 
 type Ordinals = readonly [from: number, to: number]
@@ -65,7 +65,7 @@ export function reportDamage(
   for (const page of segment.livePages([0, segment.count], false, dead))
     note(unreadableIn(segment, page, dead))
   const messages: Message[] = []
-  for (const [topic, record] of indexedIn(segment, 0, segment.count))
+  for (const [topic, record] of segment.indexedIn(0, segment.count))
     for (let k = 0; k < record.count; k++)
       if (fresh.has(record.ordinal + k))
         messages.push({

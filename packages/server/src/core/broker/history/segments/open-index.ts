@@ -32,6 +32,21 @@ export function postingAt(rows: ArrayLike<number>, k: number): Posting {
   }
 }
 
+/** All records of an index as a table, without an object for each. `order` has its row numbers in file order. */
+export function listOf(index: SegmentIndex): { topics: string[]; rows: number[]; order: number[] } {
+  const [topics, rows, byOrdinal]: [string[], number[], number[]] = [[], [], []]
+  for (const [topic, postings] of index.all())
+    for (const { ordinal, count, offset, length, index: first, timestamp } of postings) {
+      byOrdinal.push(topics.push(topic) - 1)
+      rows.push(ordinal, count, offset, length, first, timestamp)
+    }
+  return {
+    topics,
+    rows,
+    order: byOrdinal.sort((a, b) => rows[a * postingFields]! - rows[b * postingFields]!),
+  }
+}
+
 export class OpenIndex implements SegmentIndex {
   readonly pages: number[] = []
   /** Each topic's newest record. The records of a topic are linked, so that a topic costs no object. */

@@ -1,5 +1,6 @@
 /** One file of records, with its index and the marks of its removed messages, which are called dead. */
 import { MalformedBytes } from '@jwp/protocol'
+import { firstWhere } from '../../common/first-where.js'
 import type { Range } from '../values/ranges.js'
 import { Bits } from './bits.js'
 import { ByteWriter } from './bytes.js'
@@ -7,7 +8,7 @@ import type { Extent } from './extents.js'
 import type { Bounds } from '../values/scan.js'
 import { fileName, type HistoryFiles } from './files.js'
 import { IndexFile } from './index-file.js'
-import { OpenIndex, postingAt, postingFields, type SegmentIndex } from './open-index.js'
+import { listOf, OpenIndex, postingAt, postingFields, type SegmentIndex } from './open-index.js'
 import { Window, writeRecord, type ClassifiedSlice, type Posting, type StoredRecord } from './record.js'
 
 /** Messages from the log, and the older ones that copying and compaction write, have different lifetimes. */
@@ -52,6 +53,8 @@ export class Segment {
   /** The index in memory. Undefined once the index file is written. */
   openIndex: OpenIndex | undefined = new OpenIndex()
   #indexFile: IndexFile | undefined
+  /** Only a damaged segment needs it. Its repair asks for one range after another. */
+  #listed: ReturnType<typeof listOf> | undefined
   /** The end of the file, until it is written. */
   #unwritten: ByteWriter | undefined
 
@@ -78,6 +81,7 @@ export class Segment {
   append(slice: ClassifiedSlice, from: number, to: number, continues: boolean): Posting {
     const posting = writeRecord(this.#unwritten!, slice, from, to, this.id, this.length, this.count)
     this.openIndex!.add(slice.run.topic ?? '', posting, continues)
+    this.#listed = undefined
     this.length += posting.length
     this.liveLength += posting.length
     this.count += posting.count
@@ -131,7 +135,14 @@ export class Segment {
   }
 
   unloadIndex(): void {
-    this.#indexFile = undefined
+    this.#indexFile = this.#listed = undefined
+  }
+
+  /** The index's records with ordinals in [`from`, `to`), in file order. The first call reads the whole index. */
+  *indexedIn(from: number, to: number): Generator<readonly [topic: string, Posting]> {
+    const { topics, rows, order } = (this.#listed ??= this.lookUp(listOf))
+    const at = (ordinal: number): number => firstWhere(order, (k) => rows[k * postingFields]! >= ordinal)
+    for (const k of order.slice(at(from), at(to))) yield [topics[k]!, postingAt(rows, k)]
   }
 
   /** The page with this message. A rebuilt index has no page for erased or lost records: the result then spans them. */

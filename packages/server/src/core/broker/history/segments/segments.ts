@@ -162,7 +162,7 @@ export class Segments implements SegmentOwner {
     const found: (readonly [string, Posting])[] = []
     for (const page of segment.livePages([from, to])) {
       const [, records] = segment.readPage(page)
-      if (segment.missingIn(page, records).length > 0) return indexedIn(segment, from, to)
+      if (segment.missingIn(page, records).length > 0) return [...segment.indexedIn(from, to)]
       for (const record of records) found.push([record.topic, record])
     }
     return found
@@ -238,16 +238,3 @@ export class Segments implements SegmentOwner {
       : undefined
   }
 }
-
-/** The index's records with ordinals in [`from`, `to`), in file order. It reads the whole index. */
-export const indexedIn = (
-  segment: Segment,
-  from: number,
-  to: number,
-): (readonly [topic: string, Posting])[] =>
-  segment
-    .lookUp((index) => [...index.all()])
-    .flatMap(([topic, postings]) =>
-      postings.filter(({ ordinal }) => ordinal >= from && ordinal < to).map((it) => [topic, it] as const),
-    )
-    .sort(([, a], [, b]) => a.ordinal - b.ordinal)

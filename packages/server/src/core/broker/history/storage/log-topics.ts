@@ -62,6 +62,11 @@ class Page {
     return this.indexes[k]! + this.counts[k]! - 1
   }
 
+  /** The cost of `selectsAny`, if it is more than that of an ordinary step. */
+  get searchUs(): number | undefined {
+    return this.distinct === undefined && this.topics.length === pageRuns ? firstSearchUs : undefined
+  }
+
   selectsAny(selection: Query['selection']): boolean {
     return this.mayMatch(selection) && this.#distinct.some(({ topic }) => selection.floorOf(topic) < Infinity)
   }
@@ -90,6 +95,8 @@ class Page {
 
 const pageRuns = 1_024
 const fewTopics = 16
+/** Finding a full page's distinct topics, and building their Bloom filter. */
+const firstSearchUs = 250
 const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule', 'retained', 'purge']
 
 export class LogTopics implements LogProjection {
@@ -370,7 +377,7 @@ export class LogTopics implements LogProjection {
       const last = topics.length - 1
       const end = isBackward ? counts[last]! - 1 : 0
       const edge = isBackward ? last : start
-      yield { index: indexes[edge]! + end, timestamp: timestamps[edge]! + end }
+      yield { index: indexes[edge]! + end, timestamp: timestamps[edge]! + end, costUs: page.searchUs }
       if (!page.selectsAny(selection)) continue
       for (let k = edge; k >= start && k <= last; k += step) {
         if (isEarly(page, k) || isLate(page, k)) continue

@@ -113,7 +113,7 @@ export interface Progress {
   readonly timestamp: Timestamp
   readonly run?: undefined
   /** An estimate of the time that this step took, if it was more than an ordinary one. */
-  readonly costUs?: number
+  readonly costUs?: number | undefined
 }
 
 export type Found = Slice | Progress
