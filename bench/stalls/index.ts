@@ -81,7 +81,7 @@ export async function runStalls(args: string[]): Promise<number> {
 }
 
 const lineOf = (name: string, after: string, cells: readonly string[]): string =>
-  name.padEnd(64) + after.padEnd(9) + cells.map((cell) => cell.padStart(12)).join('')
+  name.padEnd(70) + after.padEnd(9) + cells.map((cell) => cell.padStart(12)).join('')
 
 /** @returns whether the row has passed */
 function print({ name }: Row, after: Disturbance, results: readonly Result[]): boolean {

@@ -55,8 +55,8 @@ export class MqttClients {
       traffic['bytes/received'] += bytes.length
       input.take(bytes)
     }
-    connection.onEnded = () => input.ended(() => this.handle({ type: 'client-ended', client }))
-    const { onClosed } = connection
+    const { onEnded, onClosed } = connection
+    connection.onEnded = () => input.ended(onEnded!)
     // Handle the buffered packets before reporting the close, even after a reset: a client that publishes and exits
     // resets the connection as soon as we send it anything. If the send buffer is full, report the close at once, since
     // input handling would never resume.
