@@ -456,11 +456,17 @@ export class LineConnection implements TurnReader {
   #endIfDone(): void {
     if (!this.#hasEnded || this.#hasUnread() || this.#isStopped()) return
     clearTimeout(this.#halfOpenTimer)
-    this.#halfOpenTimer = setTimeout(() => {
-      if (this.#isStopped()) return
+    const step = (): false => {
+      if (this.#isStopped()) return false
       this.close()
       this.onClosed?.(false)
-    }, this.#halfOpenMs)
+      return false
+    }
+    // Thousands of these timers can be due at once, as after a proxy's restart.
+    this.#halfOpenTimer = setTimeout(
+      () => (this.#turns === undefined ? step() : this.#turns.serve({ step })),
+      this.#halfOpenMs,
+    )
   }
 
   /** Re-reads the flag, since a handler may have closed the connection. */
