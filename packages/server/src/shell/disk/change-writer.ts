@@ -16,6 +16,8 @@ import { formatAt, type FactName, type Tables } from './tables.js'
  * Rows written between yields to the event loop. Encoding them takes about 10 ms, during which links and timers wait.
  */
 const rowsAtOnce = 4_096
+/** A large row counts as one more row for every so many bytes. */
+const rowBytes = 1_024
 /** Changes written between yields. Most have a few entries, and take a few microseconds each. */
 const changesAtOnce = 64
 
@@ -111,7 +113,8 @@ export class ChangeWriter {
 
   *#restart(base: StoredBase): Generator<void> {
     this.tables.digests.clear(this.tables.marks)
-    for (const store of this.shape.projections) store.clear()
+    for (const store of this.shape.projections)
+      yield* inSteps(store.clear(), (key) => store.write(key, undefined))
     this.shape.others.restart()
     this.shape.log.restart(base.index)
     yield* this.#base(base, (table) => table.toRecords(base))
@@ -132,6 +135,7 @@ export class ChangeWriter {
     yield* inSteps(marks, ([publisher, n]) => {
       if (n === 0) this.tables.digests.remove(this.tables.marks, publisher)
       else this.tables.digests.put(this.tables.marks, publisher, n)
+      return 0
     })
     for (const store of this.shape.projections)
       yield* inSteps(writesTo(store.table), ([key, value]) => store.write(key, value))
@@ -147,10 +151,13 @@ function formatOf({ restart, append, queued, strict }: StoreChange): number {
   return formatAt(Math.max(restart?.level ?? 1, inEntries))
 }
 
-function* inSteps<Row>(rows: Iterable<Row>, write: (row: Row) => void): Generator<void> {
+/** @param write returns the number of bytes written */
+function* inSteps<Row>(rows: Iterable<Row>, write: (row: Row) => number): Generator<void> {
   let written = 0
   for (const row of rows) {
-    write(row)
-    if (++written % rowsAtOnce === 0) yield
+    written += 1 + Math.floor(write(row) / rowBytes)
+    if (written < rowsAtOnce) continue
+    written = 0
+    yield
   }
 }

@@ -43,26 +43,29 @@ export class ProjectionStore {
     return rows
   }
 
-  /** Deletes all records before they are rewritten. A table with a single value is simply overwritten. */
-  clear(): void {
-    if (this.table.layout === 'records') for (const key of this.#keys) this.write(key, undefined)
-    else if (this.table.layout !== 'value') this.digests.clear(this.database)
+  /**
+   * Deletes all records before they are rewritten. A table with a single value is simply overwritten.
+   * @returns the keys that the caller must delete one by one, because the table shares its database
+   */
+  clear(): Iterable<string> {
+    if (this.table.layout === 'map' || this.table.layout === 'sequence') this.digests.clear(this.database)
     this.#numbers.clear()
     this.#lastNumber = 0
+    return this.#keys
   }
 
-  /** An undefined value deletes the record. */
-  write(key: string, value: unknown): void {
+  /** An undefined value deletes the record. @returns the number of bytes written */
+  write(key: string, value: unknown): number {
     if (this.table.layout === 'records') this.#keys[value === undefined ? 'delete' : 'add'](key)
     if (this.table.layout !== 'sequence') return this.#put(this.#prefix + key, value)
     const number = this.#numbers.get(key)
     if (value === undefined && number !== undefined) {
       this.#numbers.delete(key)
-      this.#put(number, undefined)
-    } else if (value !== undefined && number === undefined) {
-      this.#numbers.set(key, ++this.#lastNumber)
-      this.#put(this.#lastNumber, value)
+      return this.#put(number, undefined)
     }
+    if (value === undefined || number !== undefined) return 0
+    this.#numbers.set(key, ++this.#lastNumber)
+    return this.#put(this.#lastNumber, value)
   }
 
   get #range(): RangeOptions {
@@ -72,8 +75,10 @@ export class ProjectionStore {
     return layout === 'records' ? { start: this.#prefix, end: `${name}0` } : {}
   }
 
-  #put(key: string | number, value: unknown): void {
-    if (value === undefined) this.digests.remove(this.database, key)
-    else this.digests.put(this.database, key, encodeRecord(value))
+  #put(key: string | number, value: unknown): number {
+    const bytes = value === undefined ? undefined : encodeRecord(value)
+    if (bytes === undefined) this.digests.remove(this.database, key)
+    else this.digests.put(this.database, key, bytes)
+    return bytes?.length ?? 0
   }
 }

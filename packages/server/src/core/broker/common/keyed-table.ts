@@ -27,8 +27,9 @@ import { UndoMap } from './undo-map.js'
 
 /** Name and key together must fit an LMDB key: 1,978 bytes. Rows must survive MessagePack, and are never mutated. */
 export function keyedTable<Row>(name: string, shape: Check<Row>): StoredTable<Row> {
-  const own = ({ records = [] }: Pick<Tables, 'records'>): (readonly [string, Row])[] =>
-    records.filter(([table]) => table === name).map(([, key, row]) => [key, row as Row])
+  function* own({ records = [] }: Pick<Tables, 'records'>): Generator<readonly [string, Row]> {
+    for (const record of records) if (record[0] === name) yield [record[1], record[2] as Row]
+  }
   return {
     name,
     layout: 'records',
