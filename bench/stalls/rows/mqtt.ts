@@ -49,10 +49,10 @@ export const mqttRows: readonly Row[] = [
   ),
   row('SUBSCRIBE: a wildcard that matches nothing', (client) => client.subscribe(['+/none'])),
   {
-    name: 'MQTT SUBSCRIBE: 1,000 wildcards, in a session that resumes and ends',
+    name: 'MQTT SUBSCRIBE: 10,000 wildcards, and resume and end the session',
     run: async (stage) => {
       const login = { ...deviceLogin(1), clientId: 'hub' }
-      const filters = Array.from({ length: 1_000 }, (_, k) => `+/${k}/none`)
+      const filters = Array.from({ length: stage.scaled(10_000) }, (_, k) => `+/${k}/none`)
       await (await (await stage.mqtt(login)).subscribe(filters)).disconnect()
       await (await stage.mqtt(login)).disconnect()
       await stage.mqtt({ ...login, clean: true, properties: {} })

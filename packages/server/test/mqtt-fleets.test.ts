@@ -2,9 +2,12 @@
 import test from 'ava'
 import { asClientId } from '@jwp/protocol'
 import type { mqtt } from '@jwp/server/core'
+import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
+import { StoredFilters } from '#dist/core/protocols/mqtt/stored-filters.js'
 import { encodePackets, type Insert } from '#dist/shell/protocols/mqtt/encoder.js'
 import { range, type HistoryCore } from './support/history-core.js'
 import { connect, disconnect, mqttFixture, publish, subscribe, type Packet } from './support/mqtt-fixture.js'
+import { partial } from './support/partial.js'
 
 const image = Buffer.alloc(1_000_000, 0xfe)
 const roomy = { retentionBytes: 3_000_000, mqttQueueBytes: 2 ** 30 }
@@ -122,6 +125,45 @@ test('a SUBSCRIBE with many filters takes several turns, and is answered once', 
   t.deepEqual(device!.codes(), new Array(20_000).fill(1))
   say(publish('other', 1, { topic: 't/0' }))
   t.deepEqual(device!.send(), ['other q1'])
+})
+
+test('a session with many filters resumes over several turns, and gets its backlog and later messages', (t) => {
+  const { s, say } = mqttFixture(roomy)
+  const subscriptions = range(0, 20_000).map((k) => ({ filter: `t/${k}/+`, qos: 1, retainHandling: 0 }))
+  fleetOf(s, 1, { type: 'subscribe', id: 1, subscriptions })[0]!.send(disconnect)
+  say(publish('missed', 1, { topic: 't/19999/a' }))
+  const turns = watchTurns(s)
+  const [device] = fleetOf(s, 1)
+  t.true(turns.findIndex(({ length }) => length > 0) >= 8)
+  say(publish('later', 1, { topic: 't/0/a' }))
+  t.deepEqual(
+    turns.flat().map(({ payload }) => Buffer.from(payload).toString()),
+    ['missed', 'later'],
+  )
+  t.like(device!.all[0], { type: 'connack', sessionPresent: true })
+})
+
+test("a resuming session's filters are those of the table at the end, whatever they were at first", (t) => {
+  const rowsOf = (from: number, to: number, qos: 0 | 1) =>
+    range(from, to).map((k) => [`t/${k}/+`, { qos, after: 0 }] as [string, { qos: 0 | 1; after: number }])
+  const [client, topicReaders] = [asClientId(1), new TopicReaders()]
+  const stored = new StoredFilters(
+    partial({
+      topicReaders,
+      persistent: { all: () => rowsOf(0, 1_000, 0) as never },
+      pace: { mayWork: false, spend() {} },
+    }),
+    client,
+    'key',
+  )
+  t.false(stored.load())
+  while (!stored.load());
+  const now = rowsOf(500, 1_500, 1)
+  t.deepEqual([...stored.finish([...now, ['$share/g/t', { qos: 1, after: 0 }]]).all], now)
+  t.deepEqual(
+    [...topicReaders.filtersOf(client)],
+    now.map(([filter]) => filter),
+  )
 })
 
 test('statistics reach a fleet over several turns', (t) => {

@@ -22,6 +22,7 @@ import { causeOfRejection, classify, mayRetryConnect, reasonFor, type Rejection 
 import { Requests, type Change, type Publish, type Requester } from './requests.js'
 import { minWindow } from './sending.js'
 import { Session } from './session.js'
+import { StoredFilters } from './stored-filters.js'
 import { viewOfSession } from './session-view.js'
 import type { Statistics } from './statistics.js'
 import { SessionOwnership, takenOver, willPublishedElsewhere } from './session-ownership.js'
@@ -74,6 +75,8 @@ export class Connection implements Requester {
   isSessionDue = true
   /** The last `advance` sent nothing, because the turn's budget was spent. */
   isPostponed = false
+  /** The session's filters, while they are being indexed. */
+  #stored: StoredFilters | undefined
 
   /** @param isSessionBusy whether a connection to this server holds that session, and has input waiting */
   constructor(
@@ -313,7 +316,7 @@ export class Connection implements Requester {
     if (this.#isQueued && !this.#isOver) this.#begin(this.connecting!)
     if (!this.#isOver && !this.#isQueued && this.session === undefined) {
       if (this.connecting?.isSuperseded === true) this.close(takenOver)
-      else if (this.connecting?.advance() === true) this.#accept(this.connecting)
+      else if (this.connecting?.advance() === true) this.#load(this.connecting)
     }
     if (this.#isOver || this.session === undefined) return
     const overLimit = this.#hasAliases ? this.memory.countAliases() : undefined
@@ -415,16 +418,27 @@ export class Connection implements Requester {
     return (this.#isCatchingUp = this.needs.barrier.catchUp({ isAlive: () => !this.#isOver, passed }))
   }
 
-  #accept(connecting: Connecting): void {
+  #load(connecting: Connecting): void {
+    if (this.#stored === undefined) {
+      // Check the quota again: the user's other sessions may have loaded their stored subscriptions since this login.
+      const isTakeover = this.needs.connectionUsage.hasTakenOver(this.client.id)
+      const info =
+        connecting.isPresent && !isTakeover
+          ? this.needs.quotas.connectionMemory.whyNot(this.client.member!.username, 1)
+          : undefined
+      if (info !== undefined) return this.close({ reason: reasons.unavailable, info })
+      this.#stored = new StoredFilters(this.needs, this.client.id, connecting.key)
+    }
+    const stored = this.#stored
+    this.isPostponed = !stored.load()
+    if (this.isPostponed) return
+    this.#stored = undefined
+    this.#accept(connecting, stored)
+  }
+
+  #accept(connecting: Connecting, stored: StoredFilters): void {
     const packet = this.#connect!
     const { expiryMs, clientId, isPresent, willDenial, willRejection } = connecting
-    // Check the quota again: the user's other sessions may have loaded their stored subscriptions since this login.
-    const isTakeover = this.needs.connectionUsage.hasTakenOver(this.client.id)
-    const info =
-      isPresent && !isTakeover
-        ? this.needs.quotas.connectionMemory.whyNot(this.client.member!.username, 1)
-        : undefined
-    if (info !== undefined) return this.close({ reason: reasons.unavailable, info })
     const { maxKeepAliveMs } = this.needs.options.limits
     const asked = packet.keepAliveSeconds
     // MQTT 3.1.1 has no Server Keep Alive, so the limit applies only to version 5.
@@ -447,7 +461,7 @@ export class Connection implements Requester {
     this.needs.connectionLog.accepted(this.client)
     this.ownership!.accepted()
     this.#receiving = new Receiving(this.needs, connecting, this.client, packet.version)
-    this.session = new Session(this.needs, this.client, connecting, packet)
+    this.session = new Session(this.needs, this.client, connecting, packet, stored)
     this.#requests = new Requests(this.needs, this, this.session, this.#receiving)
     this.statistics.accepted(this.client.id, this.session)
     if (willRejection !== undefined) this.drops.add(connecting, 'the will', packet.will!.topic, willRejection)

@@ -33,7 +33,8 @@ import { Queueing } from './queueing.js'
 import { SendWindow } from './send-window.js'
 import { minWindow, Sending, type SendingNeeds } from './sending.js'
 import { Shares } from './shares.js'
-import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
+import type { StoredFilters } from './stored-filters.js'
+import { haveSameOptions, isSpecial, type Subscriptions } from './subscriptions.js'
 import { UnsentRetained } from './unsent-retained.js'
 import { levelFive } from '../../broker/common/level-five.js'
 
@@ -58,7 +59,7 @@ const subscribeRefusals = [
 ] as const
 
 export class Session implements SendingNeeds {
-  readonly subscriptions = new Subscriptions()
+  readonly subscriptions: Subscriptions
   readonly sending: Sending
   readonly shares: Shares
   /** Packets to send in order, each once its log entry is committed. */
@@ -96,6 +97,7 @@ export class Session implements SendingNeeds {
     private readonly client: ClientState,
     private readonly holder: Holder,
     { receiveMaximum, maximumPacketSize = Infinity, isBridge = false, version }: Connect,
+    stored: StoredFilters,
   ) {
     const { persistent, commit, streams, topicReaders } = needs
     const { key, stamp } = holder
@@ -116,17 +118,15 @@ export class Session implements SendingNeeds {
     this.sending = new Sending(this, progress, stamp)
     this.queueing = new Queueing(needs, client, this.sending, this.outgoing)
     this.shares = new Shares(needs, client, this.sending, this.window.most)
-    for (const [filter, row] of persistent.all(key, 's'))
-      if (isShared(filter)) this.shares.resume(filter, row)
-      else this.subscriptions.set(filter, row)
+    const rows = persistent.all(key, 's')
+    this.subscriptions = stored.finish(rows)
+    for (const [filter, row] of rows) if (isShared(filter)) this.shares.resume(filter, row)
     for (const row of persistent.formerOf(key)) this.#addFormer(row)
     this.queueing.resumeRetained(progress.assigned, (filter) =>
       this.#retainedFor(filter, this.subscriptions.all.get(filter)),
     )
-    topicReaders.add(client.id, [...this.subscriptions.all.keys(), ...this.subscriptions.former.keys()])
-    needs.pace.spend(costsUs.filters(this.subscriptions.all.size))
-    const after =
-      this.subscriptions.reliable(0).length === 0 ? commit.applied : Math.min(progress.mark, commit.applied)
+    topicReaders.add(client.id, this.subscriptions.former.keys())
+    const after = this.subscriptions.hasReliable(0) ? Math.min(progress.mark, commit.applied) : commit.applied
     streams.join(client.id, { format: 'plain', taken: 'topics', after })
   }
 
@@ -198,7 +198,7 @@ export class Session implements SendingNeeds {
     if (missed === 0) return false
     return to <= this.sending.settledUpTo
       ? this.sending.awaited(from, to).length > 0
-      : this.subscriptions.reliable(from - 1).length > 0
+      : this.subscriptions.hasReliable(from - 1)
   }
 
   /**

@@ -127,6 +127,11 @@ export class Subscriptions {
     return [...filters]
   }
 
+  hasReliable(after: LogIndex): boolean {
+    for (const { qos } of this.all.values()) if (qos > 0) return true
+    return [...this.former.values()].flat().some(({ qos, until }) => qos > 0 && until > after)
+  }
+
   match(message: Stored, session: { readonly key: string }): Match | undefined {
     return matchAmong(this.#rowsOf(message.topic), message, session)
   }
