@@ -99,6 +99,12 @@ const readRows: readonly Row[] = [
     many((k) => `+/${k}/none`),
     { last: 1 },
   ),
+  ask(
+    'SUBSCRIBE',
+    '1,000 wildcards that pass all retained values',
+    { filters: many((k) => `+/+/${k}`) },
+    'SUBSCRIBED',
+  ),
   subscribe('the last 10 of one topic', ['fleet/7/state'], { last: 10 }),
   subscribe(`replay ${quietTopics} quiet topics`, ['quiet/#'], { time: 0 }),
   subscribe("replay the fleet's topics", ['fleet/#'], { time: 0 }),

@@ -2,7 +2,7 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches } from '@jwp/protocol'
-import { TopicBloomFilter, bloomKeysOf } from '#dist/core/broker/history/values/topic-bloom-filter.js'
+import { TopicBloomFilter, bloomKeysOf } from '#dist/core/broker/common/topic-bloom-filter.js'
 
 const sketchOf = (topics: readonly string[]): TopicBloomFilter =>
   new TopicBloomFilter(

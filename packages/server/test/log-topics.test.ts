@@ -2,7 +2,7 @@
 import { asClientId, filterMatches, type LogEntry, type LogRun } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { bloomKeysOf, type TopicBloomFilter } from '#dist/core/broker/history/values/topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '#dist/core/broker/common/topic-bloom-filter.js'
 import { LogTopics } from '#dist/core/broker/history/storage/log-topics.js'
 import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
 import { partial } from './support/partial.js'

@@ -122,7 +122,7 @@ test("after any sequence of log changes, the table holds each topic's last retai
         t.deepEqual(named(rowsOf(retained)), foldOf(log))
         for (const topic of ['a', 'b', 'c'])
           for (const filter of [topic, `${topic}/#`])
-            t.is(retained.mayMatch(filter), retained.of(topic) !== undefined)
+            t.is(retained.mayMatch([filter]), retained.of(topic) !== undefined)
       }
     }),
   )
@@ -191,6 +191,24 @@ function republishedBy(junior: Retained): LogEntry[] {
   ).keep(junior)
   return sent
 }
+
+test('many wildcards search a bounded number of topics at once, and none if no topic has their levels', (t) => {
+  const retained = newTable()
+  const say = (topic: string, index = retained.size + 1): void =>
+    retained.applyActivities(runAt(index, { topic, retain: 'keep', mark: 0 }), index)
+  for (let k = 0; k < 2_000; k++) say(`dev/${k}/state`)
+  const searchFor = (filters: string[]) => {
+    let spentUs = 0
+    const rows = [...retained.rows(filters, (costUs) => (spentUs += costUs))]
+    return { mayMatch: retained.mayMatch(filters), rows: rows.length, isShort: spentUs < 10_000 }
+  }
+  const filters = Array.from({ length: 200 }, (_, k) => `dev/+/cmd${k}`)
+  t.deepEqual(searchFor(filters), { mayMatch: false, rows: 0, isShort: true })
+  say('dev/7/cmd199')
+  t.deepEqual(searchFor(filters), { mayMatch: true, rows: 1, isShort: true })
+  for (let k = 0; k < 200; k++) say(`other/7/cmd${k}`)
+  t.deepEqual(searchFor(filters), { mayMatch: true, rows: retained.size, isShort: true }, 'a scan takes over')
+})
 
 test('a purge deletes matching retained messages up to its cutoff, and truncating the purge entry restores them', (t) => {
   const retained = newTable()

@@ -2,7 +2,7 @@
  * Values by topic or by filter, indexed by level, so that a lookup visits only what can match. Levels without a branch
  * share a node, so an entry takes at most two nodes, however deep its name is.
  */
-import { isReservedTopic } from '@jwp/protocol'
+import { filterMatches, isReservedTopic } from '@jwp/protocol'
 
 interface Node<Value> {
   /** The compressed path: the levels that follow this node's key, each preceded by a slash. */
@@ -11,10 +11,23 @@ interface Node<Value> {
   next: Map<string, Node<Value>> | undefined
 }
 
+export interface Visited {
+  count: number
+  readonly most?: number
+}
+
 const noLevels: readonly string[] = []
 const levelsOf = ({ tail }: Node<unknown>): readonly string[] =>
   tail === '' ? noLevels : tail.slice(1).split('/')
 const tailOf = (levels: readonly string[]): string => ['', ...levels].join('/')
+
+/** Tests whether any of the filters matches a topic, in a time that does not grow with their number. */
+export function matcherOf(filters: readonly string[]): (topic: string) => boolean {
+  if (filters.length <= 4) return (topic) => filters.some((filter) => filterMatches(filter, topic))
+  const tree = new TopicTree<true>()
+  for (const filter of filters) tree.set(filter, true)
+  return (topic) => tree.matchedBy(topic).length > 0
+}
 
 export class TopicTree<Value> {
   readonly #root: Node<Value> = { tail: '', value: undefined, next: undefined }
@@ -50,9 +63,9 @@ export class TopicTree<Value> {
 
   /**
    * In a tree of topics: the values of those that match, in no particular order.
-   * @param visited counts the nodes that the search passes
+   * @param visited counts the nodes that the search passes. It ends early once they exceed `most`.
    */
-  *matching(filter: string, visited = { count: 0 }): Generator<Value> {
+  *matching(filter: string, visited: Visited = { count: 0 }): Generator<Value> {
     const keys = filter.split('/')
     // Siblings are taken one by one, so that a caller who stops early has not paid for all of them.
     const open: [Iterator<Node<Value>>, number][] = [[[this.#root].values(), 0]]
@@ -62,7 +75,7 @@ export class TopicTree<Value> {
         open.pop()
         continue
       }
-      visited.count++
+      if (++visited.count > (visited.most ?? Infinity)) return
       let [, k] = top
       for (const level of keys[k] === '#' ? noLevels : levelsOf(node)) {
         if (keys[k] === '#') break

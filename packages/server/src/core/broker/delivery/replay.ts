@@ -130,7 +130,8 @@ export class Replay {
   /** @returns whether all retained messages have been sent */
   #sendRetained(budget: Budget, end: LogIndex): boolean {
     if (this.#retained === undefined) {
-      this.#retained = new RetainedReader(this.needs.retained, this.filters)
+      const { retained, turnBudget } = this.needs
+      this.#retained = new RetainedReader(retained, this.filters, (costUs) => turnBudget.spend(costUs))
       this.#countMembers(1)
     }
     for (;;) {

@@ -1,12 +1,14 @@
 /** Iterates over the retained messages that match some filters, in log order. Tolerates concurrent changes. */
-import { filterMatches, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import type { LogIndex, RetainedRow } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
+import { matcherOf } from '../common/topic-tree.js'
 import type { Retained } from '../retention/retained.js'
 
 type Table = Pick<Retained, 'matching' | 'of' | 'orders' | 'rows'>
 
 export class RetainedReader {
   #filters: readonly string[]
+  #matches: (topic: string) => boolean
   #rows: Iterator<RetainedRow>
   #orders: number
   #last: LogIndex = 0
@@ -22,11 +24,13 @@ export class RetainedReader {
   constructor(
     private readonly table: Table,
     filters: readonly string[],
+    private readonly spend: (costUs: number) => void,
   ) {
     this.#filters = filters
+    this.#matches = matcherOf(filters)
     this.#rows = this.#otherRows()
     this.#orders = table.orders
-    const members = new Set(filters.filter(isMemberTopic).flatMap((filter) => table.matching(filter)))
+    const members = new Set(filters.filter(isMemberTopic).flatMap((filter) => table.matching(filter, spend)))
     this.#members = [...members].sort((a, b) => b.index - a.index)
     this.memberCount = members.size
   }
@@ -34,6 +38,7 @@ export class RetainedReader {
   /** Replaces the filters without repeating rows. */
   narrowTo(filters: readonly string[]): void {
     this.#filters = filters
+    this.#matches = matcherOf(filters)
     this.#rows = this.#otherRows()
     this.#ahead = undefined
   }
@@ -63,10 +68,13 @@ export class RetainedReader {
   }
 
   #otherRows(): Iterator<RetainedRow> {
-    return this.table.rows(this.#filters.filter((filter) => !isMemberTopic(filter)))
+    return this.table.rows(
+      this.#filters.filter((filter) => !isMemberTopic(filter)),
+      this.spend,
+    )
   }
 
   #ifMatching(row: RetainedRow): RetainedRow | 'other' {
-    return this.#filters.some((filter) => filterMatches(filter, row.topic)) ? row : 'other'
+    return this.#matches(row.topic) ? row : 'other'
   }
 }

@@ -5,7 +5,7 @@
 import { maxBatchBytes, type AccessRow, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { isMemberTopic, topicAt, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
 import type { Steps } from '../../base/turn-budget.js'
-import { bloomKeysOf, type TopicBloomFilter } from '../history/values/topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '../common/topic-bloom-filter.js'
 import type { LoggedTopic } from '../history/storage/log-topics.js'
 import { firstStretchOf } from '../history/reading/message-expiry.js'
 import type { Reader } from '../history/reading/reader.js'

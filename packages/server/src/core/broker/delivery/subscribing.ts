@@ -24,6 +24,7 @@ import type { SubscriptionChange } from '../common/client-events.js'
 import type { ClientState } from '../common/client-state.js'
 import type { CommandOf } from '../common/commands.js'
 import { InvalidCommand } from '../common/invalid-command.js'
+import { matcherOf } from '../common/topic-tree.js'
 import { beginningOf, isAskingFor, type ReplayBeginning } from './replay-start.js'
 import type { ReplayRequest } from './replay.js'
 import type { Replays } from './replays.js'
@@ -243,7 +244,7 @@ export class Subscribing implements SessionListener {
       permissions.now.allows(client.member ?? anonymous, 'subscribe', topic)
     const isWanted =
       from === undefined
-        ? filters.some((filter) => isMemberTopic(filter) || retained.mayMatch(filter, mayRead))
+        ? filters.some(isMemberTopic) || retained.mayMatch(filters, mayRead)
         : filters.length > 0 || broadcasts
     if (!isWanted) return undefined
     replays.assertWithinLimit(client.id, filters.length)
@@ -331,11 +332,11 @@ export class Subscribing implements SessionListener {
     if (after >= upTo) return []
     const { durableSubscriptions, retained } = this.needs
     const existing = new Set(durableSubscriptions.expectedOf(client))
-    const indexes = new Set<LogIndex>()
-    for (const filter of new Set(filters))
-      for (const { index } of existing.has(filter) ? [] : retained.matching(filter))
-        if (index > after && index <= upTo) indexes.add(index)
-    return [...indexes]
+    const fresh = filters.filter((filter) => !existing.has(filter))
+    const [indexes, matches]: [LogIndex[], (topic: string) => boolean] = [[], matcherOf(fresh)]
+    for (const { topic, index } of retained.rows(fresh))
+      if (index > after && index <= upTo && matches(topic)) indexes.push(index)
+    return indexes
   }
 
   /** Unknown filters are not an error. */

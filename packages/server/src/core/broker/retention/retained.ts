@@ -52,7 +52,8 @@ import type { Purges } from './purges.js'
 import type { RetainedClears, Source } from './retained-clears.js'
 import type { RetainedChange } from '../common/retained-change.js'
 import { decodeChange } from './retained-merge.js'
-import { TopicTree } from '../common/topic-tree.js'
+import { bloomKeysOf, TopicBloomFilter } from '../common/topic-bloom-filter.js'
+import { TopicTree, type Visited } from '../common/topic-tree.js'
 import { levelFive } from '../common/level-five.js'
 
 export interface RetainedNeeds {
@@ -82,6 +83,9 @@ const rowOverheadBytes = 256
 /** A search that passes this many topics is worth keeping. */
 const longSearch = 256
 const maxSearches = 8
+/** A request's filters together search at most this many topics at once. Beyond that, a scan in steps takes over. */
+const maxVisited = 65_536
+const visitUs = 1 / 8
 
 export const retainedTable: StoredTable<RetainedRow> = {
   name: 'retained',
@@ -106,6 +110,8 @@ export class Retained implements TableProjection {
   #orders = 0
   /** An index of the topics that have a retained message, for matching filters. */
   #tree = new TopicTree<string>()
+  /** A Bloom filter of the topics, built on demand. Removed topics stay in it until it is full. */
+  #sketch: TopicBloomFilter | undefined
   /** The results of the latest long searches, until the table changes. A fleet's devices subscribe to the same filters. */
   readonly #searches = new Map<string, readonly RetainedRow[]>()
   #changes = 0
@@ -137,12 +143,15 @@ export class Retained implements TableProjection {
   /**
    * Yields the rows in log order. Rows added during iteration come last.
    * @param filters leave out most rows that do not match; rows may repeat, or be replaced already
+   * @param spend is told the CPU time of searches, in microseconds
    */
-  *rows(filters?: readonly string[]): Generator<RetainedRow> {
+  *rows(filters?: readonly string[], spend?: (costUs: number) => void): Generator<RetainedRow> {
     for (let seen = -1; seen !== this.#changes;) {
       const isFirst = seen === -1
       seen = this.#changes
-      const few = filters && this.#fewMatches(filters)
+      const visited = { count: 0, most: maxVisited }
+      const few = filters && this.#fewMatches(filters, visited)
+      spend?.(visited.count * visitUs)
       if (few === undefined) return yield* this.#rows.values()
       yield* few
       // If the table changed during the iteration, look up the rows again, but only once: constant updates must not
@@ -209,7 +218,7 @@ export class Retained implements TableProjection {
     if (known !== undefined) return known
     const visited = { count: 0 }
     const rows = [...this.#rowsMatching(filter, visited)].sort((a, b) => a.index - b.index)
-    spend?.(visited.count / 8 + rows.length / 2)
+    spend?.(visited.count * visitUs + rows.length / 2)
     if (visited.count < longSearch) return rows
     if (this.#searches.size >= maxSearches) this.#searches.clear()
     this.#searches.set(filter, rows)
@@ -222,14 +231,17 @@ export class Retained implements TableProjection {
     return this.#searches.has(filter)
   }
 
-  /**
-   * False if no readable topic matches. After a few hundred unreadable matches, it stops searching and returns true.
-   */
-  mayMatch(filter: string, mayRead: (topic: string) => boolean = () => true): boolean {
-    if (isExactFilter(filter)) return this.#rows.has(filter) && mayRead(filter)
+  /** False if no readable topic matches. After a long search, or a few hundred unreadable matches, it gives up. */
+  mayMatch(filters: readonly string[], mayRead: (topic: string) => boolean = () => true): boolean {
+    const visited = { count: 0, most: maxVisited }
     let left = 256
-    for (const topic of this.#tree.matching(filter)) if (--left === 0 || mayRead(topic)) return true
-    return false
+    for (const filter of filters)
+      if (isExactFilter(filter)) {
+        if (this.#rows.has(filter) && mayRead(filter)) return true
+      } else
+        for (const { topic } of this.#rowsMatching(filter, visited))
+          if (--left === 0 || mayRead(topic)) return true
+    return visited.count > maxVisited
   }
 
   ownerOf({ line }: RetainedRow): string {
@@ -352,6 +364,7 @@ export class Retained implements TableProjection {
     this.usage.bytes.adopt(table.usage.bytes)
     this.usage.topics.adopt(table.usage.topics)
     ;[this.#tree, this.#bytes, this.expiring] = [table.#tree, table.#bytes, table.expiring]
+    this.#sketch = undefined
     this.#reorder(table.#rows)
   }
 
@@ -455,17 +468,23 @@ export class Retained implements TableProjection {
     this.#put(index, topic, row)
   }
 
-  *#rowsMatching(filter: string, visited?: { count: number }): Generator<RetainedRow> {
+  *#rowsMatching(filter: string, visited?: Visited): Generator<RetainedRow> {
+    // The tree would visit every topic below a `+`, even if none matches.
+    if (this.#rows.size >= longSearch && filter.includes('+')) {
+      if ((this.#sketch?.room ?? -1) < 0)
+        this.#sketch = new TopicBloomFilter(this.#rows.values(), 2 * this.#rows.size)
+      if (!this.#sketch!.mayMatch(bloomKeysOf(filter))) return
+    }
     for (const topic of this.#tree.matching(filter, visited)) yield this.#rows.get(topic)!
   }
 
-  /** The matching rows in log order, or undefined if so many match that a pausable scan is better than sorting them. */
-  #fewMatches(filters: readonly string[]): RetainedRow[] | undefined {
+  /** The matching rows in log order, or undefined if a pausable scan is better than finding and sorting them. */
+  #fewMatches(filters: readonly string[], visited: Visited): RetainedRow[] | undefined {
     const most = Math.max(1_024, this.#rows.size / 16)
     const found = new Set<RetainedRow>()
     for (const filter of filters)
-      for (const row of this.#rowsMatching(filter)) if (found.add(row).size > most) return undefined
-    return [...found].sort((a, b) => a.index - b.index)
+      for (const row of this.#rowsMatching(filter, visited)) if (found.add(row).size > most) return undefined
+    return visited.count > maxVisited ? undefined : [...found].sort((a, b) => a.index - b.index)
   }
 
   #put(index: LogIndex, topic: string, row: RetainedRow | undefined): void {
@@ -480,8 +499,7 @@ export class Retained implements TableProjection {
     // flight.
     this.usage.bytes.settle(topic, row && bytesOf(row) - (isSameOwner ? bytesOf(before) : 0))
     this.usage.topics.settle(topic)
-    if (row === undefined) this.#tree.delete(topic)
-    else if (before === undefined) this.#tree.set(topic, topic)
+    this.#index(topic, row, before)
     // Delete first, to keep the map in log order.
     this.#rows.delete(topic)
     if (row !== undefined) this.#rows.set(topic, row)
@@ -505,8 +523,14 @@ export class Retained implements TableProjection {
     if (row === before) return
     this.#count(before, -1)
     this.#count(detachLine(row), 1)
-    if (row === undefined) this.#tree.delete(topic)
-    else this.#tree.set(topic, topic)
+    this.#index(topic, row, before)
+  }
+
+  #index(topic: string, row: RetainedRow | undefined, before: RetainedRow | undefined): void {
+    if (row === undefined) return this.#tree.delete(topic)
+    if (before !== undefined) return
+    this.#tree.set(topic, topic)
+    this.#sketch?.add(topic)
   }
 
   #reorder(rows: Map<string, RetainedRow>): void {

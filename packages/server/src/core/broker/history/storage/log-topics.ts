@@ -7,7 +7,7 @@ import { heapCosts } from '../../quotas/heap-costs.js'
 import type { TopicMatch } from '../../sessions/topic-readers.js'
 import { cut, type Slice } from '../values/chunks.js'
 import { firstWhere } from '../../common/first-where.js'
-import { TopicBloomFilter } from '../values/topic-bloom-filter.js'
+import { TopicBloomFilter } from '../../common/topic-bloom-filter.js'
 import { clip, type Found, type Query } from '../values/scan.js'
 
 export interface TopicTotals {

@@ -7,7 +7,7 @@ import type { Stretch } from '../segments/series.js'
 import type { Reliability } from '../values/chunks.js'
 import { between, coarsened, inPairs, type Interval } from '../values/intervals.js'
 import { intervalsOf, type Loss } from '../values/lost-topics.js'
-import { TopicBloomFilter, bloomKeysOf } from '../values/topic-bloom-filter.js'
+import { TopicBloomFilter, bloomKeysOf } from '../../common/topic-bloom-filter.js'
 import type { Selection } from '../values/scan.js'
 import type { HistoryWrite, TopicRecord } from '../values/chunk-store.js'
 

@@ -1,7 +1,7 @@
 /** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { cut, type Slice } from './chunks.js'
-import { bloomKeysOf, type TopicBloomFilter } from './topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '../../common/topic-bloom-filter.js'
 import { mayReadIn, type LostRange } from './lost-topics.js'
 import type { ReadBounds } from '../../acl/access-rules.js'
 import { TopicTree } from '../../common/topic-tree.js'
