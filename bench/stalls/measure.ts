@@ -46,7 +46,10 @@ export class Bench {
     private readonly options: BenchOptions,
   ) {
     this.#stage = new Stage(size, options.strict)
-    this.#copy = join(options.keep ?? this.#stage.servers.folder, `${options.strict ? 'strict' : 'size'}-${size}`)
+    this.#copy = join(
+      options.keep ?? this.#stage.servers.folder,
+      `${options.strict ? 'strict' : 'size'}-${size}`,
+    )
   }
 
   async fill(): Promise<void> {
@@ -78,7 +81,8 @@ export class Bench {
     const isAtRest = await servers.rest()
     const reports = (await servers.ask('end')).sort((a, b) => b.longestMs - a.longestMs)
     stage.closeClients()
-    this.#isIntact = !this.options.restore || (row.isDestructive !== true && isAtRest)
+    this.#isIntact =
+      !this.options.restore || (row.isDestructive !== true && isAtRest && failure === undefined)
     return {
       ...reports[0]!,
       longestOwnMs: Math.max(...reports.map(({ longestOwnMs }) => longestOwnMs)),

@@ -1,5 +1,6 @@
 /** The operator API. */
 import { newestLevel } from '@jwp/protocol'
+import { pause, until } from '../../processes.js'
 import type { Fields } from '../clients.js'
 import { accountsOf, dayMs, deviceLogin, text } from '../fill.js'
 import { secret, type Row, type Stage } from '../stage.js'
@@ -160,7 +161,14 @@ const serverRows: readonly Row[] = [
     needsAll: true,
     run: async (stage) => {
       const port = stage.servers.rootPort
-      for (const wish of ['drain', 'leave']) await stage.post('/drain', { wish })
+      await stage.post('/drain', { wish: 'drain' })
+      // A strict server refuses to leave until another has become root.
+      const mayLeave = (): Promise<boolean> =>
+        stage.post('/drain', { wish: 'leave' }).then(
+          () => true,
+          () => pause(100).then(() => false),
+        )
+      await until(mayLeave, 'the server may leave')
       await stage.servers.untilGone(port)
     },
   },
