@@ -3,6 +3,7 @@ import test from 'ava'
 import fc from 'fast-check'
 import {
   accessKeyOf,
+  asClientId,
   asEpoch,
   asPublisherId,
   filterCovers,
@@ -18,9 +19,12 @@ import { nothingStored } from '@jwp/server/core'
 import { AccessRules } from '#dist/core/broker/acl/access-rules.js'
 import { Permissions } from '#dist/core/broker/acl/permissions.js'
 import { filtersOf, ruleOf, type Subject } from '#dist/core/broker/acl/rule.js'
+import { StreamTruncation } from '#dist/core/broker/delivery/stream-truncation.js'
+import { streamOf } from '#dist/core/broker/delivery/stream.js'
 import { hasPlaceholderIn } from '#dist/core/broker/common/stored-rules.js'
 import { AclCore, publish, topicsIn, type Send } from './support/acl-core.js'
 import { platform } from './support/make-core.js'
+import { partial } from './support/partial.js'
 import type { Line } from './support/server-under-test.js'
 
 const author = asPublisherId('a')
@@ -243,4 +247,26 @@ test('an ACL change that ends many subscriptions takes several turns, and no lat
     t.deepEqual(order, ['site/1/before', 'UNSUBSCRIBED', 'other'])
     t.is(revokedIn(all).length, 1_000)
   }
+})
+
+test('clients are rewound if the log loses an ACL change that some of them were told of', (t) => {
+  const rewoundAt = (announced: number): unknown[] => {
+    const client = asClientId(1)
+    const stream = {
+      ...streamOf(client, { format: 'positioned', taken: 'topics', after: 4 }, false),
+      announced,
+    }
+    const sent: unknown[] = []
+    new StreamTruncation(
+      partial({
+        streams: { all: new Set([stream]), truncateTimesTo() {} },
+        log: { epochAt: () => asEpoch('1.a') },
+        outbox: { sendToClient: (_client, event) => sent.push(event) },
+      }),
+    ).truncateTo(4, [])
+    t.is(stream.cursor, 4)
+    return sent
+  }
+  t.deepEqual(rewoundAt(4), [])
+  t.deepEqual(rewoundAt(5), [{ type: 'epoch-started', epoch: '1.a', index: 4 }])
 })
