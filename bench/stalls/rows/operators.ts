@@ -79,7 +79,7 @@ const setRule = (stage: Stage, verdict: string, filter: string, who = 'everyone'
 
 /** Adds nearly as many rules as a cluster may have. */
 async function denySites(stage: Stage): Promise<void> {
-  for (let first = 0; first < stage.scaled(4_000); first += 50)
+  for (let first = 0; first < stage.scaled(2_000); first += 50)
     await Promise.all(range(50, (k) => setRule(stage, 'deny', `site/${first + k}/+/secret`)))
 }
 
@@ -92,16 +92,16 @@ async function subscribeToSites(stage: Stage): Promise<void> {
 }
 
 const aclRows: readonly Row[] = [
-  { name: 'POST /access: 4,000 rules in a row', run: denySites, ...destructive },
+  { name: 'POST /access: 2,000 more rules in a row', run: denySites, ...destructive },
   {
-    name: 'POST /access: 4,000 rules, then 105,000 filters',
+    name: 'POST /access: 2,000 more rules, then 105,000 filters',
     prepare: denySites,
     run: subscribeToSites,
     needsAll: true,
     ...destructive,
   },
   {
-    name: 'POST /access: deny 105,000 filters under 4,000 rules',
+    name: 'POST /access: deny 105,000 filters under 2,000 more rules',
     prepare: async (stage) => {
       await denySites(stage)
       await subscribeToSites(stage)
