@@ -31,6 +31,8 @@ type Staging = ReturnType<ReplicationHost['tables']['stage']>
 
 /** The most terms of the replaced log that a `skip` entry lists, which keeps the entry small. */
 const maxOriginTerms = 100
+/** The cost of an installation, per account and per row of the staged tables. */
+const [userUs, stagedRowUs] = [1, 0.2]
 
 export class SnapshotInstall implements TreeListener {
   #intake: SnapshotIntake
@@ -102,6 +104,8 @@ export class SnapshotInstall implements TreeListener {
     this.#isDue = false
     this.#hasLogBegun = true
     this.#install(snapshot, staged)
+    const { users, retained, records = [] } = snapshot
+    this.needs.turnBudget.spend(users.length * userUs + (retained.length + records.length) * stagedRowUs)
   }
 
   #stage(part: SnapshotRows): Staging {
