@@ -1,5 +1,5 @@
 /** What happens without a request: timers, failures, and servers that join. */
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pause } from '../../processes.js'
 import { inParallel } from '../clients.js'
@@ -23,13 +23,17 @@ const crowdRows = (who: string, connect: (stage: Stage, k: number) => Promise<un
     run: (stage) => end(stage).then(() => pause(graceMs)),
   }))
 
-/** Removes files of one segment of the root's history, and replays what was in it. */
+/** Removes files of the newest full segment of the root's history, and replays what was in it. */
 const damageRow = (what: string, kinds: readonly string[]): Row => ({
   name: `Damage: ${what}`,
   isDestructive: true,
   run: async (stage) => {
     const { servers } = stage
-    for (const kind of kinds) rmSync(join(servers.dataOf(servers.rootPort), 'history', `0000000004.${kind}`))
+    const folder = join(servers.dataOf(servers.rootPort), 'history')
+    const index = readdirSync(folder)
+      .sort()
+      .findLast((name) => name.endsWith('.index'))!
+    for (const kind of kinds) rmSync(join(folder, index.replace('index', kind)))
     const client = await stage.json()
     await client.ask({ command: 'SUBSCRIBE', filters: ['fleet/7/state'], from: { time: 0 } }, 'REPLAYED')
     await pause(5_000)
