@@ -2,6 +2,7 @@
 import { Random } from '@jwp/protocol'
 import { MemoryFiles } from '@jwp/server/core/internal'
 import test from 'ava'
+import { finish } from '#dist/core/base/turn-budget.js'
 import { scanEpoch } from '#dist/core/broker/history/scanning/epoch-scan.js'
 import { partWhere } from '#dist/core/broker/history/segments/series.js'
 import { StoredHistory } from '#dist/core/broker/history/storage/stored-history.js'
@@ -32,6 +33,13 @@ for (const topics of [300, 5_000])
     }
     const say = s.lone.connect()
     const reads: Record<string, [read: () => number[], expected: number[]]> = {
+      operator: [
+        () =>
+          finish(
+            s.lone.core.queries.messages({ filter: 'quiet/#', limit: 200, payloadBytes: 99 }),
+          ).messages.map(({ payload }) => (JSON.parse(payload.data) as { n: number }).n),
+        quiet.slice(-200).reverse(),
+      ],
       backwards: [() => s.page('quiet/+').numbers, quiet.slice(-1_000)],
       forwards: [
         () => numbersOf(say({ command: 'HISTORY', id: 1, filters: ['quiet/+/#'], after: 0, limit: 1_000 })),

@@ -9,6 +9,7 @@ import {
 } from '@jwp/protocol'
 import { cursorAt, type MessagePage, type MessageReport, type PayloadPreview } from '@jwp/protocol/internal'
 import type { HistoryParts } from '../../history/parts.js'
+import { stepBytes } from '../../history/reading/reader.js'
 import type { Job } from '../job.js'
 
 export interface MessageRequest {
@@ -23,7 +24,8 @@ export interface MessageRequest {
 }
 
 const maxHexBytes = 64
-const stepBudgetBytes = 16_384
+/** Each step begins a new scan, which passes a dozen pages of other topics before it turns to the indexes. */
+const stepBudgetBytes = 32 * stepBytes
 /** Invalid UTF-8, or a control character other than a tab or a line break. */
 const unprintable = /[\uFFFD]|[^\P{Cc}\t\n\r]/u
 
