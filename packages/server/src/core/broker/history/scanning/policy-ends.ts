@@ -45,6 +45,8 @@ interface Limit {
   beginningUs: number
   behindSinceMs: number | undefined
   pausedUntilMs: number
+  /** The history had decided on the log up to here before the limit applied, and may have left counted messages out. */
+  decidedUpTo: LogIndex
 }
 
 export class PolicyEnds implements LogProjection {
@@ -52,6 +54,7 @@ export class PolicyEnds implements LogProjection {
   readonly #limits = new Map<string, Limit>()
   readonly #behind = new Set<Limit>()
   #version = -1
+  #base: LogIndex = 0
   #wasSettled = true
   /** What the counts depend on besides policies and purges. */
   #sources: readonly unknown[] = []
@@ -150,7 +153,15 @@ export class PolicyEnds implements LogProjection {
     if (removed.length > 0) this.#forgetAfter(end)
   }
 
-  restart({ common }: Restart): void {
+  settle(base: LogIndex): void {
+    if (base <= this.#base) return
+    for (const { count, decidedUpTo } of this.#limits.values())
+      if (count !== undefined && decidedUpTo > this.#base) count.isStale = true
+    this.#base = base
+  }
+
+  restart({ common, base }: Restart): void {
+    this.#base = base.index
     if (common < this.needs.commit.applied) return this.#forgetAfter(common)
     for (const limit of this.#limits.values()) this.#stop(limit)
   }
@@ -192,7 +203,7 @@ export class PolicyEnds implements LogProjection {
   }
 
   #reviewPolicies(): void {
-    const { storedHistory, policies, purges } = this.needs
+    const { storedHistory, policies, purges, log } = this.needs
     const { ends } = storedHistory
     const [changed, purged] = [policies.rows, purges.rows].map((rows) =>
       [...rows].filter(([, { index }]) => index > ends.index),
@@ -214,7 +225,8 @@ export class PolicyEnds implements LogProjection {
     for (const { filter } of policies.all()) {
       const policy = policies.covering(filter)!
       const limit = { policy, count: undefined, beginningUs: 0, behindSinceMs: undefined, pausedUntilMs: 0 }
-      if (policy.bytes < Infinity && !this.#limits.has(filter)) this.#limits.set(filter, limit)
+      if (policy.bytes < Infinity && !this.#limits.has(filter))
+        this.#limits.set(filter, { ...limit, decidedUpTo: storedHistory.endIn(log) })
     }
   }
 
