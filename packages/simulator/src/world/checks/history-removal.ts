@@ -5,7 +5,7 @@
 import { entriesIn, filtersOverlap, type LogPosition, type PolicyBody } from '@jwp/protocol'
 import { ClosedHistory } from '@jwp/server/core/internal'
 import type { HistoryDisk } from '../processes/history-disk.js'
-import type { Walk } from '../processes/history-reader.js'
+import type { Page, Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
 import { bytesOf, purgedUpTo } from './kept-messages.js'
 import type { ShadowLog } from './log-shadow.js'
@@ -112,11 +112,26 @@ export class HistoryRemoval extends Checker {
             !isCopying &&
             !(isDamaged && end.gap === 'catching-up'),
         )
-        const key = keysOf(pages).find((each) => expired.has(each))
-        if (key !== undefined)
-          this.accuse(guarantee, `${nameOf(walk)} has ${key} after the change at ${k + 1}`)
+        for (const page of pages.filter((each) => keysOf([each]).some((key) => expired.has(key)))) {
+          const counted = this.#countedBy(page, walk, entries.slice(0, requested + 1))
+          const beyond = beyondCounts(counted, filter)
+          const key = keysOf([page]).find((each) => beyond.has(each))
+          if (key === undefined) coverage.excuse('a rejoined server had reported the newer messages as lost')
+          else this.accuse(guarantee, `${nameOf(walk)} has ${key} after the change at ${k + 1}`)
+        }
       }
     }
+  }
+
+  /**
+   * The entries that this page's server can count. On the side of a partition that did not know the policy, it may have
+   * dropped some of a topic's messages, and kept older ones for a backlog. Its page must then report a gap.
+   */
+  #countedBy({ server, end }: Page, walk: Walk, entries: Entries): Entries {
+    if (end.gap !== 'removed' || !this.run.forks.all.some(({ servers }) => servers.has(server)))
+      return entries
+    const shown = new Set(keysOf(walk.pages))
+    return entries.filter(({ isActivity, key }) => !isActivity || shown.has(key))
   }
 
   /**

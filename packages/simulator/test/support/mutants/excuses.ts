@@ -199,6 +199,14 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'expired messages stay expired',
   },
   {
+    title: 'a rejoined server that has dropped newer messages ignores an earlier count limit',
+    file: 'server/dist/core/broker/history/scanning/cutoff-floors.js',
+    from: 'this.#beyondCount(topic, messages, timestamp)',
+    to: `this.needs.storedHistory.topics.all.get(topic)?.removedTimestamp > timestamp
+      ? 0 : this.#beyondCount(topic, messages, timestamp)`,
+    breaks: 'expired messages stay expired',
+  },
+  {
     title:
       'a new deny rule withholds other topics from a lagging subscriber, on a branch that is then abandoned',
     file: 'server/dist/core/broker/acl/reading-rights.js',
