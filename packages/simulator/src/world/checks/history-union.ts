@@ -2,7 +2,7 @@
  * Checks that after a partition longer than the log's retention, every server has the history and the retained messages
  * of both sides.
  */
-import type { PolicyBody } from '@jwp/protocol'
+import { ticksPerMs, type PolicyBody } from '@jwp/protocol'
 import { keptFilter } from '../plan/with-long-split.js'
 import type { ClientProcess } from '../processes/client-process.js'
 import type { HistoryReader } from '../processes/history-reader.js'
@@ -27,11 +27,16 @@ export class HistoryUnion extends Checker {
 
   /** @returns how many of the messages existed only in the history of the partition's losing side */
   judge(reader: HistoryReader, log: ShadowLog): number {
-    if (!this.#isKept(log)) return 0
+    const policy = this.#policyIn(log)
+    if (policy === undefined) return 0
+    // A partition can hold the policy back until the first messages have expired under the default age.
+    const expiredUpTo = policy.timestamp - this.world.plan.limits!.retentionMs! * ticksPerMs
+    const expired = new Set(log.entries.filter((it) => it.timestamp <= expiredUpTo).map(({ key }) => key))
+    const due = this.#published.filter((key) => !expired.has(key))
     for (const walk of reader.walks) {
       if (walk.filter !== keptFilter) continue
       const had = new Set(keysOf(walk.pages))
-      const lacking = this.#published.filter((key) => !had.has(key))
+      const lacking = due.filter((key) => !had.has(key))
       const gap = walk.pages.find(({ end }) => end.gap !== undefined)?.end.gap
       if (lacking.length > 0 || gap !== undefined)
         this.accuse(
@@ -50,9 +55,9 @@ export class HistoryUnion extends Checker {
     return this.#published.filter((key) => !log.indexByKey.has(key)).length
   }
 
-  /** Whether the retention policy was logged. The fault that sets it may have found no server available. */
-  #isKept({ entries }: ShadowLog): boolean {
-    return entries.some(
+  /** The retention policy's entry. The fault that sets it may have found no server available. */
+  #policyIn({ entries }: ShadowLog): ShadowLog['entries'][number] | undefined {
+    return entries.find(
       ({ kind, body }) => kind === 'policy' && (jsonOf(body) as PolicyBody).filter === keptFilter,
     )
   }
