@@ -84,6 +84,8 @@ for (const [fault, harm, lost] of [
 /** Puts a new file with the first bytes of this one in its place. */
 function replace(file: string, length = Infinity): void {
   writeFileSync(`${file}.new`, readFileSync(file).subarray(0, length))
+  // Windows cannot rename onto a file that is open.
+  rmSync(file)
   renameSync(`${file}.new`, file)
 }
 
