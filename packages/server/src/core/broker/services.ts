@@ -74,6 +74,7 @@ export interface PersistentSessionServices {
     | 'sessions'
   >
   readonly isolation: Only<'isolation', 'holdsAcknowledgements'>
+  readonly crashCheck: Parts['crashCheck']
   readonly earlierWills: Only<'earlierWills', 'waitsUntilMs'>
   readonly progressMerge: Only<'progressMerge', 'holds' | 'openSession'>
   readonly levelGate: Only<'levelGate', 'open'>

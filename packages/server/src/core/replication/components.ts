@@ -32,6 +32,7 @@ import { DiskWatch } from './storage/disk-watch.js'
 import { Persistence } from './storage/persistence.js'
 import { StrictMode } from './strict/strict-mode.js'
 import { AloneCheck } from './tree/alone-check.js'
+import { CrashCheck } from './tree/crash-check.js'
 import { Attachment } from './tree/attachment.js'
 import { ChildLinks } from './tree/child-links.js'
 import { Children } from './tree/children.js'
@@ -177,13 +178,14 @@ export function createPeerTracking(state: State, later: Later) {
     },
   })
   const aloneCheck = new AloneCheck(state)
+  const crashCheck = new CrashCheck(state)
   const inSync = new InSyncChildren({
     ...state,
     sentTo: (link) => later().downlink.sentTo(link),
     isDraining: (link) => children.isDraining(link),
     onHeirsChanged: () => later().topology.announce(),
   })
-  return { lastSearch, liveness, foreign, otherClusters, position, aloneCheck, inSync }
+  return { lastSearch, liveness, foreign, otherClusters, position, aloneCheck, crashCheck, inSync }
 }
 
 /** Tracks how far the log is stored, committed and stable, and publishes this server's own entries. */
@@ -448,6 +450,7 @@ export function createLinkRouter(parts: CommonParts, components: Components): Li
       merge: merging,
       probe: merging,
       'liveness-probe': aloneCheck,
+      'crash-probe': components.crashCheck,
       get 'quorum-check'() {
         return strict!.quorumCheck
       },

@@ -80,6 +80,7 @@ const servicesOf = (components: Components) => ({
   revocations: components.revocations,
   retention: components.retention,
   aloneCheck: components.aloneCheck,
+  crashCheck: components.crashCheck,
   merging: components.merging,
   strict: components.strict,
 })

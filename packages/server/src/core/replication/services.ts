@@ -20,6 +20,7 @@ import type { StrictMode } from './strict/strict-mode.js'
 import type { AloneCheck } from './tree/alone-check.js'
 import type { ChildHandover } from './tree/child-handover.js'
 import type { Children } from './tree/children.js'
+import type { CrashCheck } from './tree/crash-check.js'
 import type { Deadpool } from './tree/deadpool.js'
 import type { Leaving } from './tree/leaving.js'
 import type { LinkTable } from './tree/link-table.js'
@@ -116,6 +117,7 @@ export interface TreeServices {
   readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'timedOut'>
   readonly membership: Pick<Membership, 'changed'>
   readonly aloneCheck: Pick<AloneCheck, 'uncertainSinceMs'>
+  readonly crashCheck: Pick<CrashCheck, 'hasCrashed'>
   readonly merging: Pick<Merging, 'silent'>
   readonly childHandover: Pick<ChildHandover, 'advance'>
   readonly strict?: Pick<StrictMode, 'availability' | 'checkReplaceable' | 'status'> | undefined

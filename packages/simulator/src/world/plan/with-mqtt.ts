@@ -41,7 +41,7 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
     faults: [...faults, ...drawMqttFaults(random, mqttClients, harmMs, !isCutOff)].sort(
       (a, b) => a.atMs - b.atMs,
     ),
-    timing: { ...plan.timing, willGraceMs },
+    timing: { ...plan.timing, willGraceMs, lostForMs: 3_600_000 },
     limits: { backlogMs: 3_600_000 },
     wholeChunks: random.chance(0.5),
   }

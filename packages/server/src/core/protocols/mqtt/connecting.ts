@@ -2,6 +2,7 @@
  * The steps from login to CONNACK: logs the connection, waits for the session's previous connection to end, and
  * publishes that connection's will.
  */
+import { asServerId } from '@jwp/protocol'
 import { noWait, sessionKeyOf, type Holder, type WillRow } from '../../broker/services.js'
 import type { ClientState, Member } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
@@ -10,8 +11,8 @@ import { isBridgeState, submit } from './receiving.js'
 import type { Rejection } from './refusals.js'
 
 /**
- * How long to wait for the previous connection's server to log that connection's final progress. If the server is dead,
- * CONNACK is delayed by this long.
+ * How long to wait for the previous connection's server to log that connection's final progress. If the server is
+ * silent, CONNACK is delayed by this long.
  */
 const handoverMs = 500
 
@@ -32,6 +33,8 @@ export class Connecting implements Holder {
   deadlineMs: number | undefined
   #pending = noWait
   #loggedMs = Infinity
+  /** The session's latest connection when this one was logged. */
+  #earlier: { readonly stamp: number; readonly home: string } | undefined
   #lossTest: (() => boolean | undefined) | undefined
   private readonly member: Member
   readonly #isNewId: boolean
@@ -100,7 +103,7 @@ export class Connecting implements Holder {
     if (this.#step === 'wills') return this.#followsEarlierWills()
     if (this.#step === 'logging') this.deadlineMs ??= time.nowMs + handoverMs
     this.#step = 'handover'
-    if (row.previous !== undefined && time.nowMs < (this.deadlineMs ?? 0)) return false
+    if (time.nowMs < (this.deadlineMs ?? 0) && this.#mayHandOver(row.previous)) return false
     this.deadlineMs = undefined
     this.isPresent = row.createdBy !== this.stamp && !persistent.unannounced.isFirst(this.key, this.stamp)
     const hasLostOwn = (this.#lossTest ??= admission.lossTest(this.client, this.key))()
@@ -121,6 +124,13 @@ export class Connecting implements Holder {
     return (
       this.#step === 'wills' && this.#pending.n <= sessionOperations.committed && this.#followsEarlierWills()
     )
+  }
+
+  /** Whether the server of the session's previous connection may still log that connection's final progress. */
+  #mayHandOver(previous: number | undefined): boolean {
+    if (previous === undefined) return false
+    const earlier = this.#earlier
+    return earlier?.stamp !== previous || !this.needs.crashCheck.hasCrashed(asServerId(earlier.home))
   }
 
   /** Whether the wills that this client may have left under another client id have been published. */
@@ -169,6 +179,7 @@ export class Connecting implements Holder {
         reason,
       })
     this.stamp = stamp
+    this.#earlier = this.needs.persistent.sessions.get(key)
     this.#loggedMs = this.needs.time.nowMs
     this.#step = 'logging'
     this.#lossTest = undefined

@@ -18,6 +18,8 @@ export type LinkPurpose =
   | 'probe'
   /** A childless root checks whether the peer is alive. */
   | 'liveness-probe'
+  /** We check whether a lost server refuses connections. */
+  | 'crash-probe'
   /** Strict mode: a server further down the tree asks whether the root would accept it as a direct child. */
   | 'move-up'
   /** Strict mode: we ask for the peer's status, to learn whether the cluster can commit without us. */
