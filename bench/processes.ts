@@ -2,9 +2,15 @@
 import { freePort } from '@jwp/transport'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { buildOf } from '#support/releases.js'
 import { cpuSecondsOf, PeerProcesses, type PeerProcess } from './peers/peer-processes.js'
 
-export const jwpFile = fileURLToPath(new URL('../../packages/cli/bin/jwp.js', import.meta.url))
+/** This checkout's `jwp` script, except in a cell that measures another commit (`--beside`). */
+export const jwpFile =
+  process.env['BENCH_JWP_FILE'] ?? fileURLToPath(new URL('../../packages/cli/bin/jwp.js', import.meta.url))
+
+/** Builds that commit, unless it is cached. */
+export const jwpFileOf = async (commit: string): Promise<string> => (await buildOf(commit)).jwp
 
 /** A server's bind address and advertised address. */
 export interface ServerAddresses {

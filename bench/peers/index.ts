@@ -4,6 +4,7 @@
  */
 import { cpus } from 'node:os'
 import { parseArgs } from 'node:util'
+import { jwpFileOf } from '../processes.js'
 import { isMeasurable, untilQuiet } from './machine-use.js'
 import { pageRows, writePage } from './page.js'
 import { endRunningCell, runCell } from './run-cell.js'
@@ -17,6 +18,7 @@ const nodeMajor = 24
 export const peersUsage = `npm run bench -- [peers] [options]                 JWP beside what is installed, with ratios
   --rows w1,w2      some rows (default: all; --list shows them)
   --systems jwp     some systems (default: all that are installed)
+  --beside COMMIT   also measure that commit's servers, as SYSTEM@COMMIT, in the same rounds
   --page            the rows of docs/reference/benchmarks.md; rewrites its table and plot (about an hour); with --rows, only those
   --runs N          interleaved rounds over all rows and systems (default: 3)
   --warm-up S       seconds of load before a cell measures (default: ${defaultWarmUpSeconds})
@@ -31,6 +33,7 @@ Progress goes to stderr.
 
 interface Plan {
   readonly rows: readonly Row[]
+  readonly beside: string | undefined
   readonly runs: number
   readonly warmUpSeconds: number
   readonly hasDefaultLimits: boolean
@@ -79,6 +82,7 @@ export async function runPeers(argv: readonly string[]): Promise<number> {
  * returns the results so far.
  */
 async function measure(plan: Plan, interruption: AbortSignal): Promise<RowResult[]> {
+  if (plan.beside !== undefined) await jwpFileOf(plan.beside)
   const all = plan.rows.map((row) => {
     const missing = row.systems.flatMap((system) => {
       const why = whyMissing(row, system)
@@ -124,14 +128,16 @@ async function measureCell(
   beganQuiet: boolean,
 ): Promise<Cell> {
   const { seconds, cpuProfiles, warmUpSeconds, hasDefaultLimits } = plan
-  const result = await runCell(row, {
+  const [name, commit] = system.split('@')
+  const options = {
     warmUpSeconds,
     hasDefaultLimits,
     ...row.options,
-    system,
+    system: name!,
     ...(seconds === undefined ? {} : { seconds }),
-    ...(cpuProfiles === undefined ? {} : { cpuProfiles }),
-  })
+    ...(cpuProfiles === undefined || commit !== undefined ? {} : { cpuProfiles }),
+  }
+  const result = await runCell(row, options, commit && (await jwpFileOf(commit)))
   return { system, round, beganQuiet, result }
 }
 
@@ -144,6 +150,7 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
     options: {
       rows: text,
       systems: text,
+      beside: text,
       runs: { ...text, default: '3' },
       'warm-up': { ...text, default: String(defaultWarmUpSeconds) },
       'default-limits': flag,
@@ -162,9 +169,13 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
   const runs = numberFrom('--runs', values.runs)
   if (!Number.isSafeInteger(runs) || runs < 1) throw new Error('--runs is a whole number from 1 on')
   if (values.page && values['default-limits']) throw new Error('--page has its own limits')
-  if (values.page) checkPage(values.systems, chosenPageRows(values.rows))
+  if (values.page) checkPage(values.systems ?? values.beside, chosenPageRows(values.rows))
+  const { beside } = values
+  const chosen = values.page ? chosenPageRows(values.rows) : chosenRows(values.rows, values.systems)
+  if (beside !== undefined && !/^[\da-f]{7,40}$/.test(beside)) throw new Error("--beside is a commit's hash")
   return {
-    rows: values.page ? chosenPageRows(values.rows) : chosenRows(values.rows, values.systems),
+    rows: beside === undefined ? chosen : chosen.map((row) => besideCommit(row, beside)),
+    beside,
     isPage: values.page,
     runs,
     warmUpSeconds: numberFrom('--warm-up', values['warm-up']),
@@ -211,6 +222,18 @@ function chosenRows(ids: string | undefined, systems: string | undefined): Row[]
       systems: row.systems.filter(({ name }) => names === undefined || names.includes(name)),
     }))
     .filter((row) => row.systems.length > 0)
+}
+
+/** Follows each of JWP's systems by the same one from another commit. */
+function besideCommit(row: Row, commit: string): Row {
+  const ours = row.systems.filter(({ name }) => name.includes('jwp'))
+  return {
+    ...row,
+    systems: row.systems.flatMap((system) =>
+      ours.includes(system) ? [system, { ...system, name: `${system.name}@${commit}` }] : [system],
+    ),
+    ratios: [...ours.map(({ name }) => [name, `${name}@${commit}`] as const), ...row.ratios],
+  }
 }
 
 function numberFrom(flag: string, word: string): number {

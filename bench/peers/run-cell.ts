@@ -10,13 +10,16 @@ const cellFile = fileURLToPath(new URL('cell.js', import.meta.url))
 const defaultLimitSeconds = 180
 let running: ChildProcess | undefined
 
-/** Run only one cell at a time, or they would disturb each other. */
-export function runCell(row: Row, options: CellOptions): Promise<CellResult> {
+/**
+ * Run only one cell at a time, or they would disturb each other.
+ * @param jwpFile the `jwp` script of another commit
+ */
+export function runCell(row: Row, options: CellOptions, jwpFile?: string): Promise<CellResult> {
   // Use a separate process group, so that a hung cell can be killed together with its servers.
   const child = spawn(process.execPath, [cellFile, row.id, JSON.stringify(options)], {
     stdio: ['ignore', 'pipe', 'inherit'],
     detached: true,
-    env: { ...(options.hasDefaultLimits !== true && smallLog), ...process.env },
+    env: { ...(options.hasDefaultLimits !== true && smallLog), ...process.env, BENCH_JWP_FILE: jwpFile },
   })
   running = child
   let output = ''
