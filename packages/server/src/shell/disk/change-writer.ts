@@ -12,10 +12,8 @@ import { reasonOf } from './environment.js'
 import { encodeRecord } from './record.js'
 import { formatAt, type FactName, type Tables } from './tables.js'
 
-/**
- * Rows written between yields to the event loop. Encoding them takes about 10 ms, during which links and timers wait.
- */
-const rowsAtOnce = 4_096
+/** Rows written between yields to the event loop. Encoding them takes a millisecond or two, during which messages wait. */
+const rowsAtOnce = 256
 /** A large row counts as one more row for every so many bytes. */
 const rowBytes = 1_024
 /** Changes written between yields. Most have a few entries, and take a few microseconds each. */
