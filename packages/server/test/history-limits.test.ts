@@ -153,7 +153,7 @@ test('message losses that are recorded in bulk are all found by topic, although 
     const topic = k % 2 ? `junk/${(k * 31) % 2_003}` : `x${k}/y`
     return { topic, after: k, index: k + 1, timestamp: k + 1, reliableIndex: k % 3 ? 0 : k + 1 }
   })
-  for (let k = 0; k < losses.length; k += 1_000) lost.addAll(losses.slice(k, k + 1_000))
+  for (const loss of losses) lost.addLoss(loss)
   const fields = ['index', 'timestamp', 'reliableIndex'] as const
   t.true(
     losses.every((loss) =>

@@ -1,9 +1,18 @@
 /** Decides which of the messages that leave the log enter the history, and records the others as removed. */
+import { timestampAt, uniformFrom } from '@jwp/protocol/internal'
 import { entryOverheadBytes } from '../../../replication/services.js'
 import type { LossCause } from '../../common/loss-ledger.js'
 import type { StorageParts } from '../storage/parts.js'
 import type { ClassifiedSlice } from '../segments/record.js'
-import { countIn, inChunks, lastOf, slicesAfter, type Slice } from '../values/chunks.js'
+import {
+  countIn,
+  cut,
+  inChunks,
+  lastOf,
+  slicesAfter,
+  type Reliability,
+  type Slice,
+} from '../values/chunks.js'
 import type { Eviction } from './eviction.js'
 import { amountOf, intervalOf, type Removals } from './removals.js'
 import type { Rules, Span } from './rules.js'
@@ -19,35 +28,66 @@ export class Admission {
   constructor(
     private readonly needs: StorageParts,
     private readonly rules: Rules,
-    private readonly eviction: Pick<Eviction, 'admission' | 'hasAnySpace' | 'room'>,
+    private readonly eviction: Pick<Eviction, 'admission'>,
     private readonly removals: Removals,
   ) {}
 
   /**
-   * Most messages are simply kept. The others are judged in chunks by topic; in each topic, they are the oldest.
+   * Most messages are kept or dropped by their age alone, and stay in their batches. The others are judged in chunks by
+   * topic; in each topic, they are the oldest.
    * @returns the messages to keep, in log order
    */
   keep(slices: readonly Slice[]): ClassifiedSlice[] {
-    const { storedHistory, logTopics } = this.needs
-    const { rules, eviction } = this
-    const { hasAnySpace } = eviction
-    const totalsOf = (topic: string): Totals => logTopics.totalsOf(topic)
+    const { rules } = this
+    const whyNot = this.eviction.admission(rules)
     const [kept, doubtful]: [ClassifiedSlice[], Slice[]] = [[], []]
-    for (const slice of this.removals.withoutFlood(slices, rules, eviction.room())) {
-      const { run, index } = slice
-      const topic = run.topic ?? ''
-      const isAdmitted = hasAnySpace && (storedHistory.topics.all.get(topic)?.count ?? 0) > 0
-      if (isAdmitted && rules.keepsFrom(topic, { index, timestamp: run.firstTimestamp }, totalsOf))
-        kept.push({ run, index, reliability: rules.reliabilityOf(slice) })
-      else doubtful.push(slice)
-    }
+    for (const slice of slices) this.#sort(slice, whyNot, kept, doubtful)
     if (doubtful.length === 0) return kept
-    const whyNot = eviction.admission(rules)
     for (const [topic, chunks] of inChunks(doubtful))
       for (const chunk of chunks)
         for (const slice of this.#keepOf(topic, chunk, whyNot))
           kept.push({ run: slice.run, index: slice.index, reliability: rules.reliabilityOf(slice) })
     return kept.sort((a, b) => a.index - b.index)
+  }
+
+  /** Goes through a batch, one series of a publisher and topic at a time. Every message passes here. */
+  #sort(slice: Slice, whyNot: WhyNot, kept: ClassifiedSlice[], doubtful: Slice[]): void {
+    const { logTopics, persistent } = this.needs
+    const { rules } = this
+    const { run, index } = slice
+    /** The kept messages that have yet to be added to `kept`. */
+    const part = { from: 0, to: 0, reliability: undefined as Reliability }
+    const endPart = (): unknown =>
+      part.from < part.to && kept.push({ ...cut(slice, part.from, part.to), reliability: part.reliability })
+    for (let [from, to] = [0, 0]; from < run.count; from = to) {
+      to = persistent.voids.seriesEnd(run, index, from)
+      if (persistent.voids.has(index + from) && ++from === to) continue
+      const logged = logTopics.totalsAt(run, from, to, index + from)
+      const { topic } = logged
+      const span = { first: index + from, index: index + to - 1, timestamp: timestampAt(run, to - 1) }
+      const verdict = rules.byAge(topic, span, timestampAt(run, from), logged)
+      const reliability = rules.reliabilityOf(slice, from, to)
+      if (verdict === 'kept' && whyNot(topic, reliability !== 'unreliable') === undefined) {
+        if (part.to !== from || part.reliability !== reliability) {
+          endPart()
+          part.from = from
+          part.reliability = reliability
+        }
+        part.to = to
+        continue
+      }
+      const reliableIndex = reliability === 'reliable' ? span.index : rules.lastReliableIn(slice, from, to)
+      const loss = {
+        topic,
+        after: span.first - 1,
+        index: span.index,
+        timestamp: span.timestamp,
+        reliableIndex,
+      }
+      if (verdict === undefined || !this.removals.refused(loss, verdict === 'expired', rules))
+        doubtful.push({ run: uniformFrom(run, from, to), index: span.first })
+    }
+    endPart()
   }
 
   #keepOf(topic: string, whole: readonly Slice[], whyNot: WhyNot): readonly Slice[] {

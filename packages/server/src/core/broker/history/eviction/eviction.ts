@@ -8,7 +8,7 @@ import { DiskFloor } from './disk-floor.js'
 import { bytesIn, overShare } from '../values/fair-shares.js'
 import type { Removals } from './removals.js'
 import type { Rules } from './rules.js'
-import { branchOf, type TopicRow } from '../storage/topic-rows.js'
+import type { TopicRow } from '../storage/topic-rows.js'
 import type { StorageParts } from '../storage/parts.js'
 
 /** Defaults of `--history-bytes`. */
@@ -89,10 +89,6 @@ export class Eviction {
     return this.#used > Math.min(this.limit, this.floor.allBytes, this.floor.plainBytes)
   }
 
-  get hasAnySpace(): boolean {
-    return this.limit > 0 && this.floor.allBytes > 0
-  }
-
   /** Whether `makeRoom` has work. */
   get isDue(): boolean {
     return this.#pass !== undefined || this.isOverCapacity
@@ -136,12 +132,12 @@ export class Eviction {
     const heap = heapFor('history', options)
     const fresh = new Set<string>()
     let used = topics.heapBytes
-    const limit = this.limit
+    const [limit, maxBranch] = [this.limit, this.#maxBranch]
     return (topic, isReliable) => {
       if (limit === 0) return 'history-full'
       if (this.floor.allBytes === 0) return 'disk-low'
       if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
-      const hasRoom = used < heap / 2 && topics.filledBeside(topic) < this.#maxBranch
+      const hasRoom = used < heap / 2 && topics.filledBeside(topic) < maxBranch
       const share = reserveRatio * (heap - used)
       const isWithinShare = (filter: string): boolean =>
         used < share || this.#heapOf(filter) + used - topics.heapBytes < share
@@ -150,23 +146,6 @@ export class Eviction {
       fresh.add(topic)
       used += heapCosts.historyTopic(topic)
       return undefined
-    }
-  }
-
-  /**
-   * Returns a quick test of whether the history has capacity for a new topic that no retention policy or durable filter
-   * matches. It uses the same topic limits as `admission`.
-   */
-  room(): (topic: string) => boolean {
-    const { storedHistory, options } = this.needs
-    const { topics } = storedHistory
-    const most = topics.heapBytes < heapFor('history', options) / 2 ? this.#maxBranch : 0
-    // A burst of new topics mostly shares one first topic level, so cache the answer for the last such level.
-    let [prefix, hasRoom] = ['#', false]
-    return (topic) => {
-      if (topic.startsWith(prefix)) return hasRoom
-      prefix = `${branchOf(topic)}/`
-      return (hasRoom = topics.filledBeside(topic) < most)
     }
   }
 

@@ -6,6 +6,7 @@ import { countUpTo, longestPrefix, partOf, partWhere, type Series } from '../seg
 import type { TopicRow } from '../storage/topic-rows.js'
 import type { Removals } from './removals.js'
 import type { Kept, Rules, Span } from './rules.js'
+import { Sweeps } from './sweeps.js'
 
 /** The most topics to visit per step, to keep turns short. */
 const maxRows = 2_000
@@ -17,6 +18,8 @@ const rowUs = 3
  * visit removes more messages, and the cost per message does not grow.
  */
 const maxShortened = 250
+/** With more topics than that, expired messages wait this long for the rest of their segment to expire. */
+const graceMs = 60_000
 
 /**
  * Decides whether a range of a topic's messages is kept. `count` and `bytes` total its stored messages up to the end
@@ -35,10 +38,14 @@ export class Expiry {
   /** By topic, the messages that were spared as unfinished consumer group jobs when their neighbours were removed. */
   readonly #leased = new WeakMap<TopicRow, Span[]>()
 
+  readonly #sweeps: Sweeps
+
   constructor(
     private readonly needs: ExpiryNeeds,
     private readonly removals: Removals,
-  ) {}
+  ) {
+    this.#sweeps = new Sweeps(needs, removals)
+  }
 
   /** Continues the pass over all topics. @returns `behind` if the step was too short for the work that is due */
   advance(rules: Rules): 'behind' | 'ended' | 'paused' {
@@ -47,6 +54,7 @@ export class Expiry {
     this.removals.beginStep()
     this.#round ??= storedHistory.topics.all.values()
     for (let [k, shortened] = [0, 0]; k < maxRows && shortened < maxShortened; k++) {
+      if (!this.#sweeps.advance(rules)) return 'behind'
       const row = this.#unfinished ?? (this.#round.next().value as TopicRow | undefined)
       this.#unfinished = undefined
       if (row === undefined) {
@@ -56,7 +64,10 @@ export class Expiry {
       if (storedHistory.topics.all.get(row.topic) !== row) continue
       const [count, thinnedUpTo] = [row.count, row.thinned.upTo]
       turnBudget.spend(rowUs)
-      if (count > 0) this.#expire(row, rules, storedUpTo)
+      if (count > 0 && this.#expire(row, rules, storedUpTo) === 'later') {
+        this.#unfinished = row
+        continue
+      }
       this.removals.review(row, rules)
       if (row.count > 0 && row.count < count) shortened++
       if (!this.removals.isSpent && turnBudget.isSpent && k >= minRows) return 'behind'
@@ -72,7 +83,8 @@ export class Expiry {
     this.#round = this.#unfinished = undefined
   }
 
-  #expire(row: TopicRow, rules: Rules, storedUpTo: LogIndex): void {
+  /** @returns `later` if a sweep must come first */
+  #expire(row: TopicRow, rules: Rules, storedUpTo: LogIndex): 'later' | void {
     const { removals } = this
     const { topic, thinned } = row
     const inLog = this.needs.logTopics.totalsAfter(topic, storedUpTo)
@@ -89,6 +101,11 @@ export class Expiry {
       })
     const oldest = { first: row.oldestIndex, index: row.oldestIndex, timestamp: row.oldestTimestamp }
     if (judge(oldest, 1, 0) === 'all') return
+    const sweep = this.#sweeps.consider(row, rules)
+    if (sweep === 'begun') return 'later'
+    const totals = { count: inLog.count + row.count, bytes: inLog.bytes + row.bytes }
+    const mayWait = sweep === undefined && this.needs.storedHistory.topics.filled > maxShortened
+    if (mayWait && rules.hasJustExpired(topic, row.oldestTimestamp, totals, graceMs)) return
     const verdictOn = (next: Series): Kept => judge(removals.spanOf(next), next.count, next.bytes)
     removals.evict(row, rules, (next) => verdictOn(next) === 'none')
     const { reliable, leased } = rules.cursorsOf(topic)

@@ -1,11 +1,10 @@
 /** Takes messages out of the history, and records that for readers and for the operator. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
-import { timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { LossCause } from '../../common/loss-ledger.js'
 import { countUpTo, longestPrefix, partOf, type Series } from '../segments/series.js'
 import type { PolicyEnds } from '../scanning/policy-ends.js'
 import type { StorageParts } from '../storage/parts.js'
-import { countIn, lastOf, uniformSlices, type Slice } from '../values/chunks.js'
+import { countIn, lastOf, type Slice } from '../values/chunks.js'
 import { later } from '../loss/expiry-marks.js'
 import type { Interval } from '../values/intervals.js'
 import { intervalsOf, type Loss, type TopicLoss } from '../values/lost-topics.js'
@@ -77,7 +76,12 @@ export class Removals {
   }
 
   /** The messages' position in this log. The indexes are 0 if they are from the other side of a partition. */
-  spanOf({ extent, first, last, lastTimestamp: timestamp }: Series): Span {
+  spanOf({
+    extent,
+    first,
+    last,
+    lastTimestamp: timestamp,
+  }: Pick<Series, 'extent' | 'first' | 'last' | 'lastTimestamp'>): Span {
     const isOurs = this.needs.log.epochAt(first) === extent.epoch
     return isOurs ? { first, index: last, timestamp } : { first: 0, index: 0, timestamp }
   }
@@ -131,13 +135,13 @@ export class Removals {
         continue
       }
       const count = this.isSpent && hasRemoved ? 0 : longestPrefix(series, shouldEvict)
-      if (count > 0) this.#remove(partOf(series, 0, count), row, rules, cause)
+      if (count > 0) this.remove(partOf(series, 0, count), row, rules, cause)
       if (count < series.count) return keep(partOf(series, count))
       hasRemoved = true
     }
   }
 
-  #remove(series: Series, row: TopicRow, rules: Rules, cause: LossCause | undefined): void {
+  remove(series: Series, row: TopicRow, rules: Rules, cause?: LossCause): void {
     const span = this.spanOf(series)
     const reliable = this.#reliableIn(series, row, span, rules)
     const parts = rules.containsWindow([span.first, span.index])
@@ -154,38 +158,24 @@ export class Removals {
   }
 
   /**
-   * A fast path for a flood of new topics, used once the table of per-topic loss records is full. It drops in bulk the
-   * messages of new topics that do not fit the history and match no policy or filter. Dropping them one by one would
-   * cost more than delivering them.
-   * @param slices may mix topics
-   * @returns the remaining messages, in single-topic slices
+   * Records messages that the history does not take, if that needs no record for their topic. It does not if they have
+   * expired and nobody waits, or if the table of those records is full and no policy or filter matches the topic.
+   * @returns false if it has recorded nothing
    */
-  withoutFlood(slices: readonly Slice[], rules: Rules, hasRoom: (topic: string) => boolean): Slice[] {
-    const { storedHistory, persistent } = this.needs
-    if (storedHistory.topics.withRemovals.size < maxRemovalMarks)
-      return uniformSlices(slices, persistent.voids)
-    const losses: TopicLoss[] = []
-    const rest = uniformSlices(slices, persistent.voids, (slice, from, to) => {
-      const topic = topicAt(slice.run, from)
-      if (topic === undefined || storedHistory.topics.all.has(topic) || hasRoom(topic) || rules.names(topic))
-        return true
-      losses.push({
-        topic,
-        after: slice.index + from - 1,
-        index: slice.index + to - 1,
-        timestamp: timestampAt(slice.run, to - 1),
-        reliableIndex: rules.lastReliableIn(slice, from, to),
-      })
-      return false
-    })
-    const last = losses.at(-1)
-    if (last === undefined) return rest
-    this.#trackDurable(rules)
-    storedHistory.forgotten.addUnwanted(losses)
-    if (rules.isExpired(last.topic, last)) return rest
-    storedHistory.missed.addUnwanted(losses)
-    storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
-    return rest
+  refused(loss: TopicLoss, isExpired: boolean, rules: Rules): boolean {
+    const { storedHistory } = this.needs
+    const { topics, forgotten, missed } = storedHistory
+    const { topic } = loss
+    if (!isExpired || !rules.isPassed(loss.index)) {
+      const isFlood = topics.withRemovals.size >= maxRemovalMarks && topic !== '' && !topics.all.has(topic)
+      if (!isFlood || rules.names(topic)) return false
+      this.#trackDurable(rules)
+    }
+    forgotten.addLoss(loss)
+    if (isExpired) return true
+    missed.addLoss(loss)
+    storedHistory.untracked = Math.max(storedHistory.untracked, loss.timestamp)
+    return true
   }
 
   /**

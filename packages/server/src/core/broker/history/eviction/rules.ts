@@ -59,6 +59,8 @@ interface Amounts {
   readonly bytes: number
 }
 
+const nothing: Amounts = { count: 0, bytes: 0 }
+
 interface Waiting extends Cursors {
   /** The log indexes of unfinished consumer group jobs, ascending. */
   readonly jobs: readonly LogIndex[]
@@ -215,9 +217,10 @@ export class Rules {
     return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
   }
 
-  reliabilityOf({ run }: Slice): Reliability {
-    const isFirst = this.#isReliable(run, 0)
-    for (let k = 1; k < run.count; k++) if (this.#isReliable(run, k) !== isFirst) return undefined
+  /** Classifies the messages at the positions [`from`, `to`). */
+  reliabilityOf({ run }: Slice, from = 0, to = run.count): Reliability {
+    const isFirst = this.#isReliable(run, from)
+    for (let k = from + 1; k < to; k++) if (this.#isReliable(run, k) !== isFirst) return undefined
     return isFirst ? 'reliable' : 'unreliable'
   }
 
@@ -268,16 +271,53 @@ export class Rules {
   }
 
   /**
-   * A quick test for the usual case: the topic's policy keeps this message, and all later ones in the log.
-   * @param totalsOf gives a topic's totals in the log
+   * Judges the usual cases, in which a topic is too small for its limits on count and size to matter.
+   * @param totals includes all of the topic's messages from the span on
+   * @returns `kept` if the policy keeps the span's messages, and all later ones; `expired` if it keeps none of them, nor
+   * does a user's backlog; otherwise undefined
    */
-  keepsFrom(topic: string, message: Position, totalsOf: (topic: string) => Amounts): boolean {
+  byAge(
+    topic: string,
+    span: Span,
+    firstTimestamp: Timestamp,
+    totals: Amounts,
+  ): 'expired' | 'kept' | undefined {
     const policy = this.needs.policies.of(topic || undefined)
     const isWithinLimit =
-      policy === undefined
-        ? totalsOf(topic).bytes < this.shareBytes
-        : policy.messages === Infinity || totalsOf(topic).count < policy.messages
-    return isWithinLimit && !this.isPurged(topic, message) && !this.#isExpiredUnder(policy, topic, message)
+      policy === undefined ? totals.bytes < this.shareBytes : totals.count < policy.messages
+    const first = { index: span.first, timestamp: firstTimestamp }
+    if (!isWithinLimit || this.isPurged(topic, first)) return undefined
+    if (!this.#isExpiredUnder(policy, topic, first)) return 'kept'
+    const isSized = (policy?.bytes ?? Infinity) < Infinity || totals.bytes >= this.shareBytes
+    if (isSized || overlaps(this.#userBacklogs, span.first, span.index)) return undefined
+    return span.first === span.index || this.#isExpiredUnder(policy, topic, span) ? 'expired' : undefined
+  }
+
+  /** Whether these messages may go however small their topic is, and no subscriber's position lies before their end. */
+  isUnwanted(topic: string, span: Span): boolean {
+    if (this.keeps(topic, span, nothing) !== 'none') return false
+    if (this.isPassed(span.index)) return true
+    return topic !== '' && Math.min(...Object.values(this.cursorsOf(topic))) >= span.index
+  }
+
+  /** Whether the messages from this timestamp on exceed no limit but that on age, and it by less than `graceMs`. */
+  hasJustExpired(topic: string, timestamp: Timestamp, totals: Amounts, graceMs: number): boolean {
+    const { policies, options } = this.needs
+    const policy = policies.of(topic || undefined)
+    if (policy === undefined ? totals.bytes >= this.shareBytes : totals.count > policy.messages) return false
+    const hidden = Math.max(
+      policies.purgedUpTo(topic || undefined),
+      this.cutoffOf(topic),
+      policy ? this.ends.known(policy) : 0,
+    )
+    return (
+      timestamp > Math.max(hidden, this.expiredUpTo((policy?.ageMs ?? options.limits.retentionMs) + graceMs))
+    )
+  }
+
+  /** Whether every backlog has passed this index, whatever its topics. */
+  isPassed(index: LogIndex): boolean {
+    return index <= this.#oldestCursor
   }
 
   /** Whether a reader may still want this message, so that removing it must be recorded as a loss of its topic. */

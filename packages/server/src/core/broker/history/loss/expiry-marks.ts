@@ -146,28 +146,23 @@ export class ExpiryMarks {
   }
 
   /** Records that the topic's messages up to this position are gone. */
-  add(topic: string, position: Loss, reliableIndex = position.index): void {
-    this.#named.add({
-      low: topic,
-      high: topic,
-      index: position.index,
-      timestamp: position.timestamp,
-      intervals: intervalsOf(position),
-      reliableIndex,
-    })
-    this.#advance(this.policies.of(topic || undefined)?.filter, position)
+  add(topic: string, loss: Loss, reliableIndex = loss.index): void {
+    const { index, timestamp } = loss
+    for (const [after, upTo] of intervalsOf(loss))
+      this.#named.addLoss({ topic, after, index: upTo, timestamp, reliableIndex })
+    this.addLoss({ topic, after: index, index, timestamp, reliableIndex })
+  }
+
+  /** The same for one interval of the log. */
+  addLoss(loss: TopicLoss): void {
+    const { topic } = loss
+    this.#named.addLoss(loss)
+    this.#advance(this.policies.of(topic || undefined)?.filter, loss)
     if (this.#tracked.size === 0) return
     for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
       const before = this.#tracked.get(filter)
-      if (before !== undefined) this.#setTracked(filter, later(before, position))
+      if (before !== undefined) this.#setTracked(filter, later(before, loss))
     }
-  }
-
-  /** A bulk `add` for losses, in log order, of topics that no policy or tracked filter matches. */
-  addUnwanted(losses: readonly TopicLoss[]): void {
-    const { index, timestamp } = losses.at(-1)!
-    this.#named.addAll(losses)
-    this.#advance(undefined, { index, timestamp })
   }
 
   #setTracked(filter: string, position: Position): void {

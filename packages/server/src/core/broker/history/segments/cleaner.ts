@@ -15,7 +15,7 @@ import { addLive, startOf, stretchOf, type Stretch } from './series.js'
  * Dead messages are overwritten in place after a time that grows with the size of their segments, so that this takes
  * little of the disk's time. Large segments are mostly dropped sooner, which saves the writes.
  */
-const erasure = { bytesPerMs: 100, minMs: 5_000, maxMs: 600_000 }
+const erasure = { bytesPerMs: 100, minMs: 5_000, maxMs: 540_000 }
 /** Dead messages may take the files this much beyond the history's size limit. */
 const slackShare = 0.04
 /** With this much free space, no write waits for compaction, and compaction need not free space as it goes. */

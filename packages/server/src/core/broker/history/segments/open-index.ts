@@ -49,15 +49,28 @@ export function listOf(index: SegmentIndex): { topics: string[]; rows: number[];
 
 export class OpenIndex implements SegmentIndex {
   readonly pages: number[] = []
-  /** Each topic's newest record. The records of a topic are linked, so that a topic costs no object. */
-  readonly #newest = new Map<string, number>()
+  /**
+   * Each topic's newest record. The records of a topic are linked, so that a topic costs no object. Linking waits for a
+   * lookup, since it costs much less for many records at once.
+   */
+  readonly #linked = new Map<string, number>()
   readonly #previous: number[] = []
-  readonly #records: number[] = []
+  /** The topics of the records that have yet to be linked. */
+  #unlinked: string[] = []
+  #records = new Float64Array(8 * postingFields)
   /** The result of the last call of `recordsOf`, which a scan of one topic repeats. */
   #last: number[] = []
 
   get records(): number {
-    return this.#previous.length
+    return this.#previous.length + this.#unlinked.length
+  }
+
+  get #newest(): ReadonlyMap<string, number> {
+    const linked = this.#linked
+    if (this.#unlinked.length === 0) return linked
+    for (const topic of this.#unlinked) linked.set(topic, this.#previous.push(linked.get(topic) ?? -1) - 1)
+    this.#unlinked = []
+    return linked
   }
 
   get topics(): ReadonlyMap<string, unknown> {
@@ -71,8 +84,20 @@ export class OpenIndex implements SegmentIndex {
     continues: boolean,
   ): void {
     const { pages } = this
-    this.#newest.set(topic, this.#previous.push(this.#newest.get(topic) ?? -1) - 1)
-    this.#records.push(ordinal, count, offset, length, index, timestamp)
+    let at = this.records * postingFields
+    if (at === this.#records.length) {
+      const larger = new Float64Array(2 * at)
+      larger.set(this.#records)
+      this.#records = larger
+    }
+    const records = this.#records
+    records[at++] = ordinal
+    records[at++] = count
+    records[at++] = offset
+    records[at++] = length
+    records[at++] = index
+    records[at] = timestamp
+    this.#unlinked.push(topic)
     const last = pages.length - postingFields
     if (
       continues &&

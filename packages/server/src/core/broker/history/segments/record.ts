@@ -16,6 +16,7 @@ import {
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
+import { numberAt, publisherAt, retainAt, timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { Reliability, Slice } from '../values/chunks.js'
 import { ByteReader, checksumBytes, checksumOf, seedOf, ByteWriter } from './bytes.js'
 import { maxPackedBytes, pack, unpack } from './envelope.js'
@@ -50,7 +51,7 @@ export interface ClassifiedSlice extends Slice {
 export const maxRecordBytes = 32_768
 export const maxRecordCount = 1_024
 
-const [lengthAt, flagsAt, ordinalAt, timestampAt, fixedBytes] = [4, 6, 7, 11, 19]
+const [lengthAt, flagsAt, ordinalAt, timeAt, fixedBytes] = [4, 6, 7, 11, 19]
 const maxHeaderBytes = 8_192
 const retainMarks = [undefined, 'keep', 'clear'] as const
 const reliabilities = [undefined, 'reliable', 'unreliable'] as const
@@ -60,7 +61,10 @@ const scratch = new ByteWriter()
 
 export const reliabilityOf = ({ flags }: StoredRecord): Reliability => reliabilities[(flags >>> 2) & 3]
 
-/** Writes the slice's messages at [`from`, `to`) as the record at this offset and ordinal of a segment. */
+/**
+ * Writes the slice's messages at [`from`, `to`) as the record at this offset and ordinal of a segment. They must share
+ * their publisher, topic and retain flag.
+ */
 export function writeRecord(
   writer: ByteWriter,
   { run, index, reliability }: ClassifiedSlice,
@@ -70,24 +74,27 @@ export function writeRecord(
   offset: number,
   ordinal: number,
 ): Posting {
-  const [count, timestamp] = [to - from, run.firstTimestamp + from]
+  const count = to - from
+  const timestamp = timestampAt(run, from)
   const whole = run.bytes.subarray(run.bodyStart(from), run.ends[to - 1])
   const packed = count === 1 ? packedOf(whole) : undefined
   const lengthOf = (k: number): number => packed?.length ?? run.ends[k]! - run.bodyStart(k)
   const start = writer.skip(fixedBytes)
   writer.number(index + from)
-  writer.number(run.firstN + from)
+  writer.number(numberAt(run, from))
   writer.number(count)
-  writer.text(run.publisher)
-  writer.text(run.topic ?? '')
+  writer.text(publisherAt(run, from))
+  writer.text(topicAt(run, from) ?? '')
   for (let k = from; k < to; k++) writer.number(lengthOf(k))
   writer.view.setUint16(start + lengthAt, writer.length - start, true)
   writer.view.setUint8(
     start + flagsAt,
-    retainMarks.indexOf(run.retain) + 4 * reliabilities.indexOf(reliability) + (packed ? isPacked : 0),
+    retainMarks.indexOf(retainAt(run, from)) +
+      4 * reliabilities.indexOf(reliability) +
+      (packed ? isPacked : 0),
   )
   writer.view.setUint32(start + ordinalAt, ordinal, true)
-  writer.view.setFloat64(start + timestampAt, timestamp, true)
+  writer.view.setFloat64(start + timeAt, timestamp, true)
   writer.seal(start, seedOf(segment, offset))
   const checksumsAt = writer.skip(count * checksumBytes)
   let at = writer.length
@@ -202,7 +209,7 @@ export class Window {
     const count = reader.number()
     const publisher = reader.text() as PublisherId
     const topic = reader.text()
-    const timestamp = this.#view.getFloat64(at + timestampAt, true)
+    const timestamp = this.#view.getFloat64(at + timeAt, true)
     const maxCount = flags & isPacked ? 1 : maxRecordCount
     if (count === 0 || count > maxCount || !Number.isSafeInteger(timestamp) || timestamp < 0) return undefined
     const start = headerEnd + count * checksumBytes

@@ -1,5 +1,6 @@
 /** One file of records, with its index and the marks of its removed messages, which are called dead. */
 import { MalformedBytes } from '@jwp/protocol'
+import { topicAt } from '@jwp/protocol/internal'
 import { firstWhere } from '../../common/first-where.js'
 import type { Range } from '../values/ranges.js'
 import { Bits } from './bits.js'
@@ -80,7 +81,7 @@ export class Segment {
   /** Appends the slice's messages at the positions [`from`, `to`) as one record. Call `reserve` first. */
   append(slice: ClassifiedSlice, from: number, to: number, continues: boolean): Posting {
     const posting = writeRecord(this.#unwritten!, slice, from, to, this.id, this.length, this.count)
-    this.openIndex!.add(slice.run.topic ?? '', posting, continues)
+    this.openIndex!.add(topicAt(slice.run, from) ?? '', posting, continues)
     this.#listed = undefined
     this.length += posting.length
     this.liveLength += posting.length

@@ -3,6 +3,7 @@
  * dead. Changes take effect at once, and are collected for the next write.
  */
 import type { LogIndex } from '@jwp/protocol'
+import { timestampAt, topicAt, uniformEnd } from '@jwp/protocol/internal'
 import { firstWhere } from '../../common/first-where.js'
 import { lastOf, type Reliability } from '../values/chunks.js'
 import type { Range } from '../values/ranges.js'
@@ -76,13 +77,20 @@ export class Segments implements SegmentOwner {
     readonly repairIndex: (segment: Segment) => void,
   ) {}
 
-  /** Adds messages of one epoch, in log order. They replace any that are stored between the first and the last. */
+  /**
+   * Adds messages of one epoch, in log order. They replace any that are stored between the first and the last. A slice
+   * may mix topics and publishers.
+   */
   add(slices: readonly ClassifiedSlice[], source: Source): void {
     if (slices.length === 0) return
     const { run, index } = slices[0]!
     this.removeRange({ epoch: run.epoch, from: index - 1, to: lastOf(slices.at(-1)!) })
     const appended = this.append(slices, source, index - 1, (slice, record) =>
-      this.totals.added(slice.run.topic ?? '', stretchOf(record), slice.reliability),
+      this.totals.added(
+        topicAt(slice.run, record.index - slice.index) ?? '',
+        stretchOf(record),
+        slice.reliability,
+      ),
     )
     this.changes.appended.push(...appended)
   }
@@ -99,18 +107,22 @@ export class Segments implements SegmentOwner {
   ): Appended[] {
     const appended: Appended[] = []
     this.appends++
-    let left = slices.reduce((sum, { run }) => sum + run.byteLength + 8 * run.count + headerBytes, 0)
+    let left = slices.reduce(
+      (sum, { run }) => sum + run.byteLength + (run.columns ? headerBytes : 8) * run.count + headerBytes,
+      0,
+    )
     for (let [k, from] = [0, 0]; k < slices.length;) {
       const segment = this.#openFor(source)
       const { id, count: ordinal, length: offset } = segment
       const { run, index } = slices[k]!
-      const [first, firstTimestamp] = [index + from, run.firstTimestamp + from]
+      const [first, firstTimestamp] = [index + from, timestampAt(run, from)]
       const tail = this.#tailBefore(segment, source, slices[k]!, appended.length === 0 ? after : first - 1)
       segment.reserve(Math.min(left, Math.max(0, this.segmentBytes - offset) + 2 * maxRecordBytes))
       let record: Posting | undefined
       do {
         const slice = slices[k]!
-        const to = Math.min(from + maxRecordCount, slice.run.endWithin(from, maxRecordBytes))
+        const end = uniformEnd(slice.run, from, Math.min(slice.run.count, from + maxRecordCount))
+        const to = end === from + 1 ? end : Math.min(end, slice.run.endWithin(from, maxRecordBytes))
         record = segment.append(slice, from, to, record !== undefined || tail !== undefined)
         onRecord(slice, record)
         from = to < slice.run.count ? to : 0

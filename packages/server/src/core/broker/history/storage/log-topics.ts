@@ -140,6 +140,17 @@ export class LogTopics implements LogProjection {
   }
 
   /**
+   * `totalsOf` for the messages at the offsets [`from`, `to`) of a batch, which begin at this log index. It is faster in
+   * log order, and gives them the index's own string for their topic, whose hash is known.
+   */
+  totalsAt(run: LogRun, from: number, to: number, index: LogIndex): TopicTotals {
+    const [logged, topic] = [this.at(index), topicAt(run, from) ?? '']
+    if (logged?.topic !== topic) return this.totalsOf(topic)
+    intern(run, from, to, logged.topic)
+    return logged
+  }
+
+  /**
    * How far a stream can skip from `after` without passing a message that it subscribes to, or an entry that concerns
    * all streams.
    * @param filters must match every topic that the stream subscribes to
@@ -247,7 +258,6 @@ export class LogTopics implements LogProjection {
    * `first`.
    */
   #add(run: LogRun, from: number, to: number, first: LogIndex): void {
-    const { columns } = run
     const topic = topicAt(run, from) ?? ''
     const count = to - from
     let totals = this.#totals.get(topic)
@@ -257,10 +267,7 @@ export class LogTopics implements LogProjection {
         (totals = { topic, count: 0, bytes: 0, last: 0, slot: -1, readers: undefined, revision: 0 }),
       )
       this.heapBytes += heapCosts.loggedTopic(topic)
-    }
-    // Intern the topic, so that the log keeps one string per topic instead of one per run.
-    else if (topic !== '' && columns === undefined) (run as { topic: string }).topic = totals.topic
-    else if (topic !== '') for (let k = from; k < to; k++) columns!.topics[columns!.from + k] = totals.topic
+    } else intern(run, from, to, totals.topic)
     let page = this.#pages[this.#pages.length - 1]
     if (page === undefined || page.topics.length === pageRuns)
       this.#pages.push((page = new Page((page?.number ?? 0) + pageRuns)))
@@ -419,4 +426,12 @@ export class LogTopics implements LogProjection {
       this.heapBytes -= heapCosts.loggedTopic(totals.topic)
     return counts[k] === 0
   }
+}
+
+/** Makes the log keep one string per topic instead of one per run. */
+function intern(run: LogRun, from: number, to: number, topic: string): void {
+  const { columns } = run
+  if (topic === '') return
+  if (columns === undefined) (run as { topic: string }).topic = topic
+  else for (let k = from; k < to; k++) columns.topics[columns.from + k] = topic
 }

@@ -67,7 +67,7 @@ export const withTotals = (record: TopicRecord, totals: readonly [number, number
   ...record.slice(totals.length),
 ]
 
-export function branchOf(topic: string): string {
+function branchOf(topic: string): string {
   const end = topic.indexOf('/')
   return end === -1 ? topic : topic.slice(0, end)
 }

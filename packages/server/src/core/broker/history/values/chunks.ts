@@ -41,21 +41,15 @@ export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: numbe
 /**
  * Splits batches of messages so that each has one publisher, topic and retain flag.
  * @param voids the messages to omit
- * @param takes filters each part [`from`, `to`) before an object is allocated for it
  */
-export function uniformSlices(
-  slices: readonly Slice[],
-  voids: Voids,
-  takes: (slice: Slice, from: number, to: number) => boolean = () => true,
-): Slice[] {
+export function uniformSlices(slices: readonly Slice[], voids: Voids): Slice[] {
   const parts: Slice[] = []
   for (const slice of slices) {
     const { run, index } = slice
     for (let from = 0; from < run.count;) {
       const to = voids.seriesEnd(run, index, from)
       if (voids.has(index + from)) from++
-      if (from < to && takes(slice, from, to))
-        parts.push({ run: uniformFrom(run, from, to), index: index + from })
+      if (from < to) parts.push({ run: uniformFrom(run, from, to), index: index + from })
       from = to
     }
   }

@@ -38,13 +38,17 @@ type Names = Pick<LostRange, 'high' | 'low'>
 
 const maxRanges = 128
 const maxIntervals = 4
+const maxWaiting = 4_096
 const maxNameLength = 64
 
 export class LostTopics {
   /** The ranges of topic names, keyed by their lowest name. They may overlap. */
   readonly #ranges = new Map<string, LostRange>()
+  /** The losses that have yet to enter the ranges, which costs much less for many at once. */
+  #waiting: TopicLoss[] = []
 
   get ranges(): readonly LostRange[] {
+    if (this.#waiting.length > 0) this.#takeWaiting()
     return [...this.#ranges.values()]
   }
 
@@ -55,22 +59,30 @@ export class LostTopics {
     if (this.#ranges.size > maxRanges) this.#halve()
   }
 
-  /** Adds many losses at once. A loss inside an already merged range of names only advances that range's position. */
-  addAll(losses: readonly TopicLoss[]): void {
+  addLoss(loss: TopicLoss): void {
+    if (this.#waiting.push(loss) >= maxWaiting) this.#takeWaiting()
+  }
+
+  /** Once there are more names than ranges, a loss inside an already merged range only advances that range. */
+  #takeWaiting(): void {
+    const losses = this.#waiting
+    this.#waiting = []
+    const singles = new Map<string, Tally>()
     const merged = this.ranges
       .filter(({ low, high }) => low < high)
       .sort(byName)
       .map(({ low, high }) => new Tally(low, high))
-    const others: Tally[] = []
     let tally: Tally | undefined
     for (const loss of losses) {
       const name = shortened(loss.topic)
-      if (tally?.covers(name) !== true) tally = merged[firstWhere(merged, ({ low }) => low > name) - 1]
-      if (tally?.covers(name) !== true) others.push((tally = new Tally(name, name)))
+      if (singles.size <= maxRanges) tally = undefined
+      else if (tally?.covers(name) !== true) tally = merged[firstWhere(merged, ({ low }) => low > name) - 1]
+      if (tally?.covers(name) !== true)
+        tally = singles.get(name) ?? singles.set(name, new Tally(name, name)).get(name)!
       tally.add(loss)
     }
-    for (const each of [...(others.length > maxRanges ? fewer(others) : others), ...merged])
-      if (each.timestamp > 0) this.add(each.range)
+    const all = [...singles.values(), ...merged.filter(({ timestamp }) => timestamp > 0)]
+    for (const each of singles.size > maxRanges ? fewer(all) : all) this.add(each.range)
   }
 
   /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
@@ -79,11 +91,11 @@ export class LostTopics {
   }
 
   truncateTo(end: LogIndex): void {
-    for (const [low, range] of this.#ranges) this.#ranges.set(low, clipped(range, end, Infinity))
+    for (const range of this.ranges) this.#ranges.set(range.low, clipped(range, end, Infinity))
   }
 
   #halve(): void {
-    const sorted = this.ranges.toSorted(byName)
+    const sorted = [...this.#ranges.values()].sort(byName)
     const isBoundary = boundariesIn(sorted)
     this.#ranges.clear()
     let current = sorted[0]!
@@ -96,10 +108,14 @@ export class LostTopics {
 
 /** The losses of one batch in a range of names. */
 class Tally {
-  after = Infinity
   index = 0
   timestamp = 0
   reliableIndex = 0
+  /** The newest interval, and the others. A gap up to `#closedUpTo` wide would not be among the widest. */
+  #after = 0
+  #upTo = 0
+  #intervals: Interval[] = []
+  #closedUpTo = 0
 
   constructor(
     readonly low: string,
@@ -107,8 +123,9 @@ class Tally {
   ) {}
 
   get range(): LostRange {
-    const { low, high, after, index, timestamp, reliableIndex } = this
-    return { low, high, index, timestamp, reliableIndex, intervals: [[after, index]] }
+    const { low, high, index, timestamp, reliableIndex } = this
+    const intervals = coarsened([...this.#intervals, [this.#after, this.#upTo]], maxIntervals)
+    return { low, high, index, timestamp, reliableIndex, intervals }
   }
 
   covers(name: string): boolean {
@@ -116,25 +133,39 @@ class Tally {
   }
 
   add({ after, index, timestamp, reliableIndex }: Omit<TopicLoss, 'topic'>): void {
-    this.after = Math.min(this.after, after)
     this.index = Math.max(this.index, index)
     this.timestamp = Math.max(this.timestamp, timestamp)
     this.reliableIndex = Math.max(this.reliableIndex, reliableIndex)
+    if (after >= index) return
+    const isNear = this.#upTo > 0 && after - this.#upTo <= this.#closedUpTo && index >= this.#after
+    if (!isNear && this.#upTo > 0 && this.#intervals.push([this.#after, this.#upTo]) > 2 * maxIntervals) {
+      const all = (this.#intervals = coarsened(this.#intervals, maxIntervals))
+      if (all.length === maxIntervals)
+        this.#closedUpTo = Math.min(...all.slice(1).map(([from], k) => from - all[k]![1]))
+    }
+    this.#after = isNear ? Math.min(this.#after, after) : after
+    this.#upTo = isNear ? Math.max(this.#upTo, index) : index
+  }
+
+  absorb(other: Tally): void {
+    if (other.high > this.high) this.high = other.high
+    for (const [after, index] of [
+      ...other.#intervals,
+      [other.#after, other.#upTo],
+      [other.index, other.index],
+    ])
+      this.add({ after, index, timestamp: other.timestamp, reliableIndex: other.reliableIndex })
   }
 }
 
 /**
- * Merges per-topic loss records into fewer records, each for a range of similar topic names.
- * @param singles sorted and modified in place
+ * Merges loss records into fewer, each for a range of similar topic names.
+ * @param all sorted and modified in place
  */
-function fewer(singles: Tally[]): Tally[] {
-  const isBoundary = boundariesIn(singles.sort(byName))
+function fewer(all: Tally[]): Tally[] {
+  const isBoundary = boundariesIn(all.sort(byName))
   const tallies: Tally[] = []
-  singles.forEach((single, k) => {
-    if (isBoundary[k]!) return void tallies.push(single)
-    tallies.at(-1)!.high = single.high
-    tallies.at(-1)!.add(single)
-  })
+  all.forEach((each, k) => (isBoundary[k]! ? tallies.push(each) : tallies.at(-1)!.absorb(each)))
   return tallies
 }
 
