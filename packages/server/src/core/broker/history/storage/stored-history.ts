@@ -251,7 +251,8 @@ export class StoredHistory {
 
   /** Begins a write, which `written` ends. */
   takeWrite(losses: readonly LossStatus[] = []): FileWrite {
-    const { state } = this
+    // Files that end with the process have no manifest, which alone holds the state.
+    const state = this.files.isVolatile === true ? { coverage: this.coverage } : this.state
     const ranges = (this.#writing = this.#staged ?? [])
     this.#staged = undefined
     if (this.#fillsHole) this.revise()

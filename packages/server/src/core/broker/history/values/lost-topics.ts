@@ -38,7 +38,7 @@ type Names = Pick<LostRange, 'high' | 'low'>
 
 const maxRanges = 128
 const maxIntervals = 4
-const maxWaiting = 4_096
+const maxWaiting = 8_192
 const maxNameLength = 64
 
 export class LostTopics {
