@@ -196,7 +196,7 @@ export class Removals {
     cause?: LossCause,
   ): void {
     if (rules.isPurged(topic, span)) return
-    this.policyEnds.removed(topic, span.timestamp)
+    this.policyEnds.removed(topic, span, cause !== undefined)
     const { lossLedger } = this.needs
     const cursors = rules.cursorsOf(topic)
     const pending =

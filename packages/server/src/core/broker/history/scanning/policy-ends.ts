@@ -16,6 +16,7 @@ import { earliest } from '../../../base/earliest.js'
 import type { Steps } from '../../../base/turn-budget.js'
 import type { LogProjection, Restart } from '../../../replication/services.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
+import type { Position } from '../loss/expiry-marks.js'
 import { maxSizeOf } from '../segments/envelope.js'
 import type { StorageParts } from '../storage/parts.js'
 import { ByteCount, type ByteCountNeeds } from './byte-count.js'
@@ -45,7 +46,10 @@ interface Limit {
   beginningUs: number
   behindSinceMs: number | undefined
   pausedUntilMs: number
-  /** The history had decided on the log up to here before the limit applied, and may have left counted messages out. */
+  /**
+   * Up to here, the log may have messages that a count includes and the history lacks: it had decided on them before the
+   * limit applied, or has had no space for them.
+   */
   decidedUpTo: LogIndex
 }
 
@@ -107,10 +111,11 @@ export class PolicyEnds implements LogProjection {
     return count !== undefined && !count.isStale && count.has(topic, timestamp)
   }
 
-  /** Call when a topic's messages up to this timestamp are removed. */
-  removed(topic: string, timestamp: Timestamp): void {
-    const count = this.#countOf(topic)
-    if (count?.has(topic, timestamp) === true) count.isStale = true
+  /** Call when a topic's messages up to this position are removed. @param isEvicted they go for lack of space */
+  removed(topic: string, { index, timestamp }: Position, isEvicted: boolean): void {
+    const limit = this.#limitFor(topic)
+    if (limit?.count?.has(topic, timestamp) === true) limit.count.isStale = true
+    if (limit !== undefined && isEvicted) limit.decidedUpTo = Math.max(limit.decidedUpTo, index)
   }
 
   /** Brings all limits up to date, as far as the turn's budget allows. */
@@ -139,7 +144,7 @@ export class PolicyEnds implements LogProjection {
       to = voids.seriesEnd(run, first, from)
       if (voids.has(first + from) && ++from === to) continue
       const topic = topicAt(run, from) ?? ''
-      this.#countOf(topic)?.add(
+      this.#limitFor(topic)?.count?.add(
         topic,
         timestampAt(run, from),
         to - from,
@@ -175,9 +180,9 @@ export class PolicyEnds implements LogProjection {
     this.#version = -1
   }
 
-  #countOf(topic: string): ByteCount | undefined {
+  #limitFor(topic: string): Limit | undefined {
     const policy = this.#limits.size === 0 ? undefined : this.needs.policies.of(topic || undefined)
-    return policy && this.#limits.get(policy.filter)?.count
+    return policy && this.#limits.get(policy.filter)
   }
 
   /** While a truncated policy change is held, a filter's topics can have different limits. The others then get none. */
