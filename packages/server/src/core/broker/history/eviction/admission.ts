@@ -66,7 +66,7 @@ export class Admission {
       const { topic } = logged
       const span = { first: index + from, index: index + to - 1, timestamp: timestampAt(run, to - 1) }
       const verdict = rules.byAge(topic, span, timestampAt(run, from), logged)
-      const reliability = rules.reliabilityOf(slice, from, to)
+      const reliability = verdict === 'kept' ? rules.reliabilityOf(slice, from, to) : undefined
       if (verdict === 'kept' && whyNot(topic, reliability !== 'unreliable') === undefined) {
         if (part.to !== from || part.reliability !== reliability) {
           endPart()
@@ -76,15 +76,14 @@ export class Admission {
         part.to = to
         continue
       }
-      const reliableIndex = reliability === 'reliable' ? span.index : rules.lastReliableIn(slice, from, to)
-      const loss = {
+      const loss = verdict && {
         topic,
         after: span.first - 1,
         index: span.index,
         timestamp: span.timestamp,
-        reliableIndex,
+        reliableIndex: reliability === 'reliable' ? span.index : rules.lastReliableIn(slice, from, to),
       }
-      if (verdict === undefined || !this.removals.refused(loss, verdict === 'expired', rules))
+      if (loss === undefined || !this.removals.refused(loss, verdict === 'expired', rules))
         doubtful.push({ run: uniformFrom(run, from, to), index: span.first })
     }
     endPart()
