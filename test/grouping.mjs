@@ -10,7 +10,8 @@ const filesPerGroup = 30
 const hooks = /\btest\.(serial\.)?(before|afterEach)/
 /** ava starts the tests as soon as a module waits, and rejects those that are declared later. */
 const topLevelAwait = /^(?:(?:export )?const (?!.*=> ).*)?\bawait\b/m
-const usesProcess = /\bprocess\.(env|chdir|on|once|memoryUsage)\b|\b(globalThis|setFlagsFromString)\b/
+const usesProcess =
+  /\bprocess\.(env|chdir|on|once|memoryUsage)\b|\b(createRequire|globalThis|setFlagsFromString)\b/
 
 const has = (pattern) => (path) => pattern.test(readFileSync(path, 'utf8'))
 
