@@ -75,9 +75,9 @@ export class ByteWriter {
 
   numbers(values: readonly number[]): void {
     this.number(values.length)
-    for (const value of values)
-      if (Number.isSafeInteger(value) && value >= 0) this.number(value)
-      else throw new RangeError(`cannot store the number ${value}`)
+    for (let k = 0; k < values.length; k++)
+      if (Number.isSafeInteger(values[k]) && values[k]! >= 0) this.number(values[k]!)
+      else throw new RangeError(`cannot store the number ${values[k]}`)
   }
 
   /** Writes twice the length, plus one if each character takes two bytes, and then the characters. */
@@ -97,6 +97,14 @@ export class ByteWriter {
   raw(bytes: Uint8Array): void {
     const at = this.skip(bytes.length)
     this.bytes.set(bytes, at)
+  }
+
+  /** Like `raw` for a part of the bytes. A view of a short part would cost more than copying it. */
+  part(source: Uint8Array, from: number, to: number): void {
+    const at = this.skip(to - from)
+    const { bytes } = this
+    if (to - from > 64) bytes.set(source.subarray(from, to), at)
+    else for (let k = from; k < to; k++) bytes[at + k - from] = source[k]!
   }
 
   /** Writes the bytes after their length. */

@@ -34,18 +34,32 @@ export const maxShrinkage = 64
 export const maxSizeOf = ({ count, bytes }: { count: number; bytes: number }): number =>
   bytes + count * maxShrinkage
 
-export function pack(writer: ByteWriter, body: Uint8Array): void {
-  writer.reserve(body.length + 2 * phrases.length)
-  let at = 0
+/** Where `packedLengthOf` has found each phrase, or -1. */
+const offsets = new Int32Array(phrases.length)
+
+/** The length to which `pack` reduces the body at [`from`, `to`). */
+export function packedLengthOf(bytes: Uint8Array, from: number, to: number): number {
+  let length = to - from + phrases.length
+  for (let k = 0, at = from; k < phrases.length; k++) {
+    const found = (offsets[k] = find(bytes, phrases[k]!, at, to, reaches[k]!))
+    if (found === -1) continue
+    length += Number(found - at >= 127) - phrases[k]!.length
+    at = found + phrases[k]!.length
+  }
+  return length
+}
+
+/** Writes the body that was last given to `packedLengthOf`. */
+export function pack(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
+  let at = from
   for (let k = 0; k < phrases.length; k++) {
-    const phrase = phrases[k]!
-    const found = find(body, phrase, at, reaches[k]!)
+    const found = offsets[k]!
     writer.number(found === -1 ? 0 : found - at + 1)
     if (found === -1) continue
-    copy(writer, body, at, found)
-    at = found + phrase.length
+    writer.part(bytes, at, found)
+    at = found + phrases[k]!.length
   }
-  copy(writer, body, at, body.length)
+  writer.part(bytes, at, to)
 }
 
 /** Accepts any bytes. The result is in a pooled buffer. */
@@ -64,8 +78,9 @@ export function unpack(bytes: Uint8Array, from: number, to: number): Uint8Array 
   return body.subarray(0, length)
 }
 
-function find(body: Uint8Array, phrase: Uint8Array, from: number, reach: number): number {
-  const [last, first] = [body.length - phrase.length, phrase[0]!]
+function find(body: Uint8Array, phrase: Uint8Array, from: number, to: number, reach: number): number {
+  const last = to - phrase.length
+  const first = phrase[0]!
   const step = reach < 0 ? -1 : 1
   let at = reach < 0 ? last : from
   for (let left = Math.min(Math.abs(reach), last - from); left >= 0; left--, at += step) {
@@ -75,11 +90,4 @@ function find(body: Uint8Array, phrase: Uint8Array, from: number, reach: number)
     if (k === phrase.length) return at
   }
   return -1
-}
-
-function copy(writer: ByteWriter, body: Uint8Array, from: number, to: number): void {
-  const { bytes, length } = writer
-  if (to - from > 48) bytes.set(body.subarray(from, to), length)
-  else for (let at = from; at < to; at++) bytes[length + at - from] = body[at]!
-  writer.length += to - from
 }

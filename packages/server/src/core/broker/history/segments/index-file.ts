@@ -9,7 +9,7 @@
 import { MalformedBytes, viewOf } from '@jwp/protocol'
 import { firstWhere } from '../../common/first-where.js'
 import { ByteReader, ByteWriter, checksumBytes, mixed, seedOf } from './bytes.js'
-import { groupSize, type OpenIndex, type SegmentIndex } from './open-index.js'
+import { groupSize, postingAt, postingFields, type OpenIndex, type SegmentIndex } from './open-index.js'
 import type { Posting } from './record.js'
 
 const headBytes = checksumBytes + 16
@@ -61,14 +61,14 @@ export function* encodeIndex(segment: number, index: OpenIndex): Generator<void,
       const rows = index.recordsOf(topic)
       entry.length = 0
       entry.number(Number(rows.length > groupSize))
-      if (rows.length <= groupSize) writePostings(entry, index.postingsAt(rows))
+      if (rows.length <= groupSize) writePostings(entry, index.table, rows)
       else
         for (let at = 0; at < rows.length; at += groupSize) {
-          const postings = index.postingsAt(rows.slice(at, at + groupSize))
           group.length = 0
-          writePostings(group, postings)
+          writePostings(group, index.table, rows.slice(at, at + groupSize))
           const start = writePart(group.written)
-          for (const value of [postings[0]!.ordinal, start, file.length - start]) entry.number(value)
+          for (const value of [index.table[rows[at]! * postingFields]!, start, file.length - start])
+            entry.number(value)
         }
       bucket.text(topic)
       bucket.sized(entry.written)
@@ -95,18 +95,19 @@ function numbersAs(setter: 'setFloat64' | 'setUint32', width: number, values: re
 const origin: Posting = { ordinal: 0, count: 0, offset: 0, length: 0, index: 0, timestamp: 0 }
 
 /** Positions are differences from the previous posting. An odd first number means that the log position is absolute. */
-function writePostings(writer: ByteWriter, postings: readonly Posting[]): void {
-  let before = origin
-  for (const posting of postings) {
-    const isAbsolute = posting.index < before.index || posting.timestamp < before.timestamp
-    const base = isAbsolute ? origin : before
+function writePostings(writer: ByteWriter, table: Float64Array, rows: readonly number[]): void {
+  let [ordinal, offset, index, timestamp] = [0, 0, 0, 0]
+  for (const row of rows) {
+    const posting = postingAt(table, row)
+    const isAbsolute = posting.index < index || posting.timestamp < timestamp
+    if (isAbsolute) index = timestamp = 0
     writer.number(2 * posting.count + Number(isAbsolute))
-    writer.number(posting.ordinal - before.ordinal)
-    writer.number(posting.offset - before.offset)
+    writer.number(posting.ordinal - ordinal)
+    writer.number(posting.offset - offset)
     writer.number(posting.length)
-    writer.number(posting.index - base.index)
-    writer.number(posting.timestamp - base.timestamp)
-    before = posting
+    writer.number(posting.index - index)
+    writer.number(posting.timestamp - timestamp)
+    ;({ ordinal, offset, index, timestamp } = posting)
   }
 }
 

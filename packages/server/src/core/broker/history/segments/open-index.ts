@@ -57,7 +57,8 @@ export class OpenIndex implements SegmentIndex {
   readonly #previous: number[] = []
   /** The topics of the records that have yet to be linked. */
   #unlinked: string[] = []
-  #records = new Float64Array(8 * postingFields)
+  /** The records in file order, as rows of `postingFields` numbers. */
+  table = new Float64Array(8 * postingFields)
   /** The result of the last call of `recordsOf`, which a scan of one topic repeats. */
   #last: number[] = []
 
@@ -68,7 +69,7 @@ export class OpenIndex implements SegmentIndex {
   get #newest(): ReadonlyMap<string, number> {
     const linked = this.#linked
     if (this.#unlinked.length === 0) return linked
-    for (const topic of this.#unlinked) linked.set(topic, this.#previous.push(linked.get(topic) ?? -1) - 1)
+    this.#unlinked.forEach((topic) => linked.set(topic, this.#previous.push(linked.get(topic) ?? -1) - 1))
     this.#unlinked = []
     return linked
   }
@@ -85,12 +86,12 @@ export class OpenIndex implements SegmentIndex {
   ): void {
     const { pages } = this
     let at = this.records * postingFields
-    if (at === this.#records.length) {
+    if (at === this.table.length) {
       const larger = new Float64Array(2 * at)
-      larger.set(this.#records)
-      this.#records = larger
+      larger.set(this.table)
+      this.table = larger
     }
-    const records = this.#records
+    const records = this.table
     records[at++] = ordinal
     records[at++] = count
     records[at++] = offset
@@ -116,10 +117,10 @@ export class OpenIndex implements SegmentIndex {
 
   postings(topic: string, from: number, to: number, isBackward: boolean): Posting[] {
     const rows = this.recordsOf(topic)
-    const low = firstWhere(rows, (row) => this.#records[row * postingFields]! >= from)
-    const high = firstWhere(rows, (row) => this.#records[row * postingFields]! >= to)
+    const low = firstWhere(rows, (row) => this.table[row * postingFields]! >= from)
+    const high = firstWhere(rows, (row) => this.table[row * postingFields]! >= to)
     const start = isBackward ? Math.max(low, high - groupSize) : low
-    return this.postingsAt(rows.slice(start, Math.min(high, start + groupSize)))
+    return this.#postingsAt(rows.slice(start, Math.min(high, start + groupSize)))
   }
 
   /** The numbers of the topic's records, in file order. */
@@ -131,12 +132,12 @@ export class OpenIndex implements SegmentIndex {
     return (this.#last = rows.reverse())
   }
 
-  postingsAt(rows: readonly number[]): Posting[] {
-    return rows.map((row) => postingAt(this.#records, row))
+  #postingsAt(rows: readonly number[]): Posting[] {
+    return rows.map((row) => postingAt(this.table, row))
   }
 
   *all(isWanted?: (topic: string) => boolean): Generator<readonly [string, Posting[]]> {
     for (const topic of this.#newest.keys())
-      if (isWanted?.(topic) !== false) yield [topic, this.postingsAt(this.recordsOf(topic))]
+      if (isWanted?.(topic) !== false) yield [topic, this.#postingsAt(this.recordsOf(topic))]
   }
 }

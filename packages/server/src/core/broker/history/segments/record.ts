@@ -18,8 +18,8 @@ import {
 } from '@jwp/protocol'
 import { numberAt, publisherAt, retainAt, timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { Reliability, Slice } from '../values/chunks.js'
-import { ByteReader, checksumBytes, checksumOf, seedOf, ByteWriter } from './bytes.js'
-import { maxPackedBytes, pack, unpack } from './envelope.js'
+import { ByteReader, checksumBytes, checksumOf, seedOf, type ByteWriter } from './bytes.js'
+import { maxPackedBytes, pack, packedLengthOf, unpack } from './envelope.js'
 import type { ByteRange } from './files.js'
 
 /** Where a record is, and which messages it has. A message's ordinal is its position among those of its segment. */
@@ -57,7 +57,6 @@ const retainMarks = [undefined, 'keep', 'clear'] as const
 const reliabilities = [undefined, 'reliable', 'unreliable'] as const
 /** The flag of a record whose only body is stored without its envelope. Several bodies are read without a copy. */
 const isPacked = 16
-const scratch = new ByteWriter()
 
 export const reliabilityOf = ({ flags }: StoredRecord): Reliability => reliabilities[(flags >>> 2) & 3]
 
@@ -76,42 +75,42 @@ export function writeRecord(
 ): Posting {
   const count = to - from
   const timestamp = timestampAt(run, from)
-  const whole = run.bytes.subarray(run.bodyStart(from), run.ends[to - 1])
-  const packed = count === 1 ? packedOf(whole) : undefined
-  const lengthOf = (k: number): number => packed?.length ?? run.ends[k]! - run.bodyStart(k)
+  const begin = run.bodyStart(from)
+  const end = run.ends[to - 1]!
+  const packedLength =
+    count === 1 && end - begin <= maxPackedBytes ? packedLengthOf(run.bytes, begin, end) : Infinity
+  const packs = packedLength < end - begin
   const start = writer.skip(fixedBytes)
   writer.number(index + from)
   writer.number(numberAt(run, from))
   writer.number(count)
   writer.text(publisherAt(run, from))
   writer.text(topicAt(run, from) ?? '')
-  for (let k = from; k < to; k++) writer.number(lengthOf(k))
+  for (let k = from; k < to; k++) writer.number(packs ? packedLength : run.ends[k]! - run.bodyStart(k))
   writer.view.setUint16(start + lengthAt, writer.length - start, true)
   writer.view.setUint8(
     start + flagsAt,
     retainMarks.indexOf(retainAt(run, from)) +
       4 * reliabilities.indexOf(reliability) +
-      (packed ? isPacked : 0),
+      (packs ? isPacked : 0),
   )
   writer.view.setUint32(start + ordinalAt, ordinal, true)
   writer.view.setFloat64(start + timeAt, timestamp, true)
   writer.seal(start, seedOf(segment, offset))
   const checksumsAt = writer.skip(count * checksumBytes)
   let at = writer.length
-  writer.raw(packed ?? whole)
+  if (packs) pack(writer, run.bytes, begin, end)
+  else writer.part(run.bytes, begin, end)
   for (let k = from; k < to; k++) {
-    const checksum = checksumOf(writer.view, at, (at += lengthOf(k)), index + k)
+    const checksum = checksumOf(
+      writer.view,
+      at,
+      (at += packs ? packedLength : run.ends[k]! - run.bodyStart(k)),
+      index + k,
+    )
     writer.view.setInt32(checksumsAt + (k - from) * checksumBytes, checksum, true)
   }
   return { ordinal, count, offset, length: writer.length - start, index: index + from, timestamp }
-}
-
-/** Undefined if packing saves nothing. The result is valid until the next call. */
-function packedOf(body: Uint8Array): Uint8Array | undefined {
-  if (body.length > maxPackedBytes) return undefined
-  scratch.length = 0
-  pack(scratch, body)
-  return scratch.length < body.length ? scratch.written : undefined
 }
 
 /** Some bytes of a segment, from `offset` on. */

@@ -7,11 +7,14 @@ export type Interval = readonly [from: LogIndex, to: LogIndex]
 /** The same indexes as disjoint intervals, in order. It sorts its argument. */
 export function united(intervals: Interval[]): Interval[] {
   const all: Interval[] = []
-  for (const [from, to] of intervals.sort((a, b) => a[0] - b[0])) {
-    if (from >= to) continue
+  // Most lists are short and in order, and sorting would take most of the time.
+  if (intervals.some((each, k) => k > 0 && each[0] < intervals[k - 1]![0]))
+    intervals.sort((a, b) => a[0] - b[0])
+  for (const each of intervals) {
+    if (each[0] >= each[1]) continue
     const last = all.at(-1)
-    if (last === undefined || last[1] < from) all.push([from, to])
-    else all[all.length - 1] = [last[0], Math.max(last[1], to)]
+    if (last === undefined || last[1] < each[0]) all.push(each)
+    else all[all.length - 1] = [last[0], Math.max(last[1], each[1])]
   }
   return all
 }
@@ -34,22 +37,20 @@ export function coarsened(
 ): Interval[] {
   const all = united(intervals)
   if (all.length <= (matters === undefined ? maxCount : 1)) return all
-  const gaps: Interval[] = []
-  for (let k = 1; k < all.length; k++) gaps.push([all[k - 1]![1], all[k]![0]])
-  const open = gaps
-    .sort((a, b) => b[1] - b[0] - (a[1] - a[0]))
-    .filter((gap, k) => k === 0 || matters?.(gap) !== false)
-    .slice(0, maxCount - 1)
-    .sort((a, b) => a[0] - b[0])
-  const covering: Interval[] = []
-  let from = all[0]![0]
-  for (const gap of open) {
-    covering.push([from, gap[0]])
-    from = gap[1]
-  }
-  covering.push([from, all.at(-1)![1]])
+  const gaps = all.slice(1).map((each, k): Interval => [all[k]![1], each[0]])
+  const widest = gaps.reduce((a, b) => (widthOf(b) > widthOf(a) ? b : a))
+  let open = gaps.filter((gap) => gap === widest || matters?.(gap) !== false)
+  if (open.length >= maxCount)
+    open = open
+      .sort((a, b) => widthOf(b) - widthOf(a))
+      .slice(0, maxCount - 1)
+      .sort((a, b) => a[0] - b[0])
+  const covering = open.map((gap, k): Interval => [k === 0 ? all[0]![0] : open[k - 1]![1], gap[0]])
+  covering.push([open.at(-1)?.[1] ?? all[0]![0], all.at(-1)![1]])
   return covering
 }
+
+const widthOf = (interval: Interval): number => interval[1] - interval[0]
 
 /** Groups a flat list of bounds into intervals. */
 export const inPairs = (bounds: readonly LogIndex[]): Interval[] =>
