@@ -173,7 +173,7 @@ test('the record of which filters lost messages survives a restart and a history
 })
 
 test('a history with too many small topics evicts some of them whole, and the other sessions lose nothing', (t) => {
-  const s = new HistoryCore({ historyBytes: 4 * mebibyte })
+  const s = new HistoryCore({ historyBytes: 2 * mebibyte })
   const topics = range(0, 1_500).map((k) => `dev/${k}`)
   for (const topic of topics) s.offlineSession(topic)
   const publish = s.mqttPublisher()
@@ -184,4 +184,17 @@ test('a history with too many small topics evicts some of them whole, and the ot
   const present = sample.filter(({ isPresent }) => isPresent)
   t.true(present.length >= 35 && present.length < 50, `${present.length} of 50`)
   for (const { texts } of present) t.deepEqual(texts, ['first', 'second'])
+})
+
+test('the default history in memory holds the backlogs of 30,000 offline devices', (t) => {
+  const s = new HistoryCore({}, 'memory')
+  const topics = range(0, 30_000).map((k) => `dev/${k}/cmd`)
+  s.idleGroup('dev/+/cmd')
+  const sample = topics.filter((_, k) => k % 1_000 === 0)
+  for (const topic of sample) s.offlineSession(topic)
+  s.mqttPublisher()(1, topics, 'x'.repeat(100))
+  s.publish('other', 100)
+  t.deepEqual(s.losses, {})
+  for (const topic of sample)
+    t.deepEqual(s.resumeSession(topic), { isPresent: true, texts: ['x'.repeat(100)] })
 })

@@ -84,7 +84,7 @@ test('on a disk that stays nearly full, jobs are evicted last, and the group and
 })
 
 test('an eviction of thousands of topics spares the jobs of a group that has read part of each', (t) => {
-  const s = new HistoryCore({ historyBytes: 24 * mebibyte })
+  const s = new HistoryCore({ historyBytes: 14 * mebibyte })
   s.setPolicy('#', month)
   const topicOf = (k: number): string => `jobs/${k % 2_500}`
   s.publish(topicOf, 2_500, 'x'.repeat(4_000))

@@ -199,7 +199,7 @@ function createSessions(stored: StoredState, later: LaterComponents) {
     loginEnds: new LoginExpiry({ ...stored, sessions }),
     topicReaders: new TopicReaders(
       (client, filter, sign) => connectionUsage.add(client, sign * heapCosts.filter(filter)),
-      (topic) => logTopics.named(topic),
+      logTopics.matchOf,
     ),
   }
 }

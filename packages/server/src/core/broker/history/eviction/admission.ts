@@ -1,7 +1,6 @@
 /** Decides which of the messages that leave the log enter the history, and records the others as removed. */
 import { timestampAt, uniformFrom } from '@jwp/protocol/internal'
 import { entryOverheadBytes } from '../../../replication/services.js'
-import type { LossCause } from '../../common/loss-ledger.js'
 import type { StorageParts } from '../storage/parts.js'
 import type { ClassifiedSlice } from '../segments/record.js'
 import {
@@ -18,7 +17,7 @@ import { amountOf, intervalOf, type Removals } from './removals.js'
 import type { Rules, Span } from './rules.js'
 
 type Totals = { count: number; bytes: number }
-type WhyNot = (topic: string, isReliable: boolean) => LossCause | undefined
+type WhyNot = ReturnType<Eviction['admission']>
 
 /** An instance serves one write, whose messages it must be given in log order. */
 export class Admission {
@@ -33,8 +32,8 @@ export class Admission {
   ) {}
 
   /**
-   * Most messages are kept or dropped by their age alone, and stay in their batches. The others are judged in chunks by
-   * topic; in each topic, they are the oldest.
+   * Most messages are kept or dropped whatever their position in their topic, and stay in their batches. The others are
+   * judged in chunks by topic.
    * @returns the messages to keep, in log order
    */
   keep(slices: readonly Slice[]): ClassifiedSlice[] {
@@ -65,26 +64,31 @@ export class Admission {
       const logged = logTopics.totalsAt(run, from, to, index + from)
       const { topic } = logged
       const span = { first: index + from, index: index + to - 1, timestamp: timestampAt(run, to - 1) }
-      const verdict = rules.byAge(topic, span, timestampAt(run, from), logged)
-      const reliability = verdict === 'kept' ? rules.reliabilityOf(slice, from, to) : undefined
-      if (verdict === 'kept' && whyNot(topic, reliability !== 'unreliable') === undefined) {
-        if (part.to !== from || part.reliability !== reliability) {
-          endPart()
-          part.from = from
-          part.reliability = reliability
-        }
-        part.to = to
+      const keeps = rules.keepsWhole(topic, span, logged)
+      if (keeps === undefined) {
+        doubtful.push({ run: uniformFrom(run, from, to), index: span.first })
         continue
       }
-      const loss = verdict && {
-        topic,
-        after: span.first - 1,
-        index: span.index,
-        timestamp: span.timestamp,
-        reliableIndex: reliability === 'reliable' ? span.index : rules.lastReliableIn(slice, from, to),
+      const reliability = keeps === 'all' ? rules.reliabilityOf(slice, from, to) : undefined
+      const cause = keeps === 'all' ? whyNot(logged, reliability !== 'unreliable') : undefined
+      if (keeps === 'none' || cause !== undefined) {
+        const reliableIndex = reliability === 'reliable' ? span.index : rules.lastReliableIn(slice, from, to)
+        const loss = {
+          topic,
+          after: span.first - 1,
+          index: span.index,
+          timestamp: span.timestamp,
+          reliableIndex,
+        }
+        this.removals.refused(loss, logged, cause, rules)
+        continue
       }
-      if (loss === undefined || !this.removals.refused(loss, verdict === 'expired', rules))
-        doubtful.push({ run: uniformFrom(run, from, to), index: span.first })
+      if (part.to !== from || part.reliability !== reliability) {
+        endPart()
+        part.from = from
+        part.reliability = reliability
+      }
+      part.to = to
     }
     endPart()
   }
@@ -105,10 +109,10 @@ export class Admission {
     // waiting for them, use the total as an upper bound instead.
     const some =
       keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
-        ? { count, index: rules.lastReliableOf(slices) }
+        ? { count, index: slices.reduceRight((found, slice) => found || rules.lastReliableIn(slice), 0) }
         : amountOf(rules.reliableOf(slices))
     const kept = keeps === 'some' ? rules.wantedOf(topic, span, slices) : keeps === 'all' ? slices : []
-    const cause = kept.length === 0 ? undefined : whyNot(topic, some.count > 0)
+    const cause = kept.length === 0 ? undefined : whyNot({ topic }, some.count > 0)
     if (keeps === 'none' || cause !== undefined) {
       removals.removed(topic, span, count, some, rules, cause)
       return []

@@ -8,7 +8,7 @@ import { DiskFloor } from './disk-floor.js'
 import { bytesIn, overShare } from '../values/fair-shares.js'
 import type { Removals } from './removals.js'
 import type { Rules } from './rules.js'
-import type { TopicRow } from '../storage/topic-rows.js'
+import { branchOf, type RowCache, type TopicRow } from '../storage/topic-rows.js'
 import type { StorageParts } from '../storage/parts.js'
 
 /** Defaults of `--history-bytes`. */
@@ -23,9 +23,13 @@ const smallTopicBytes = 65_536
 const plainShare = 1 / 4
 /** The most series to examine per topic. Beyond this, the whole topic counts as undelivered. */
 const maxWalked = 4_096
-/** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
-const topicBytes = 8_192
+/** A topic counts with its heap, and as much again for the garbage collector's headroom. */
+const heapFactor = 2
+/** This many topics count nothing, and no further one adds more than `maxTopicBytes`. */
 const freeTopics = 1_024
+const maxTopicBytes = 8_192
+/** A first topic level gets one more topic that no filter asks for with each of these bytes of the size limit. */
+const bytesPerPlainTopic = 16_384
 /**
  * The topics that match one filter may use at most this many times the history's remaining heap. One filter thus gets
  * at most 15/16 of that heap, and leaves some for the others.
@@ -45,13 +49,6 @@ interface Portion {
   /** The bytes of all the topic's messages when it was measured. */
   readonly total: number
 }
-
-/**
- * The size of these portions as counted against the history's limit: their bytes, plus an overhead for each topic
- * beyond `freeTopics`.
- */
-const costOf = (portions: readonly Portion[]): number =>
-  bytesIn(portions) + topicBytes * Math.max(0, portions.length - freeTopics)
 
 /** The index after which all of the topic's messages are undelivered. */
 function cursorOf(row: TopicRow, rules: Rules): LogIndex {
@@ -121,37 +118,38 @@ export class Eviction {
 
   /**
    * Decides which new topics of one batch the history admits. Any topic is admitted while less than half of the
-   * history's heap is used, unless its first topic level has so many topics that they would soon be evicted. Beyond
+   * history's heap is used, unless its first topic level has so many topics that they would crowd out the others. Beyond
    * that, a topic must match a retention policy or durable filter, and no single filter may use all of the heap.
    * @returns a function that gives the cause for refusing a topic, if any; `isReliable` means that an MQTT session
    * would get its messages
    */
-  admission(rules: Rules): (topic: string, isReliable: boolean) => LossCause | undefined {
+  admission(rules: Rules): (topic: RowCache, isReliable: boolean) => LossCause | undefined {
     const { storedHistory, options } = this.needs
     const { topics } = storedHistory
     const heap = heapFor('history', options)
     const fresh = new Set<string>()
     let used = topics.heapBytes
-    const [limit, maxBranch] = [this.limit, this.#maxBranch]
-    return (topic, isReliable) => {
+    const { limit } = this
+    const maxBranch = freeTopics + limit / bytesPerPlainTopic
+    /** The last first topic level that had no room. A flood mostly has only one. */
+    let full = '#'
+    const isWithinShare = (filter: string): boolean => {
+      const share = reserveRatio * (heap - used)
+      return used < share || this.#heapOf(filter) + used - topics.heapBytes < share
+    }
+    return (cache, isReliable) => {
+      const { topic } = cache
       if (limit === 0) return 'history-full'
       if (this.floor.allBytes === 0) return 'disk-low'
-      if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
-      const hasRoom = used < heap / 2 && topics.filledBeside(topic) < maxBranch
-      const share = reserveRatio * (heap - used)
-      const isWithinShare = (filter: string): boolean =>
-        used < share || this.#heapOf(filter) + used - topics.heapBytes < share
-      if (!hasRoom && !(used < heap && rules.filtersFor(topic, isReliable).some(isWithinShare)))
-        return 'history-full'
+      if ((topics.rowOf(cache)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
+      if (used >= heap / 2 || topic.startsWith(full) || topics.filledBeside(topic) >= maxBranch) {
+        if (!topic.startsWith(full)) full = `${branchOf(topic)}/`
+        if (used >= heap || !rules.filtersFor(topic, isReliable).some(isWithinShare)) return 'history-full'
+      }
       fresh.add(topic)
       used += heapCosts.historyTopic(topic)
       return undefined
     }
-  }
-
-  /** The most topics under one first topic level: the number whose overhead takes half of the size limit. */
-  get #maxBranch(): number {
-    return freeTopics + this.limit / 2 / topicBytes
   }
 
   /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */
@@ -169,7 +167,18 @@ export class Eviction {
 
   get #used(): number {
     const { bytes, filled } = this.needs.storedHistory.topics
-    return bytes + topicBytes * Math.max(0, filled - freeTopics)
+    return bytes + this.#overheadOf(filled)
+  }
+
+  /** The size of these portions as counted against the history's limit. */
+  #costOf(portions: readonly Portion[]): number {
+    return bytesIn(portions) + this.#overheadOf(portions.length)
+  }
+
+  #overheadOf(topicCount: number): number {
+    const { heapBytes, filled } = this.needs.storedHistory.topics
+    const whole = topicCount * heapFactor * Math.floor(heapBytes / Math.max(1, filled))
+    return Math.min(whole, Math.max(0, topicCount - freeTopics) * maxTopicBytes)
   }
 
   /** Takes a short step of freeing space in the history. */
@@ -196,7 +205,7 @@ export class Eviction {
       ? this.limit * (hasSmallTopics ? lowWaterOfManyTopics : lowWater)
       : Math.max(ceiling * lowWater, ceiling - floor.reserveBytes / 2)
     const { plain, pending } = yield* this.#portions()
-    const pendingCost = costOf(pending)
+    const pendingCost = this.#costOf(pending)
     const plainCost = used - pendingCost
     const forPlain = Math.min(plainCost, Math.max(isFull ? target * plainShare : 0, target - pendingCost))
     const cause = isFull ? 'history-full' : 'disk-low'
@@ -208,7 +217,7 @@ export class Eviction {
     if (sparesPending || !this.isOverCapacity || pending.some(({ row }) => shrunk.has(row))) return
     const rest = target - forPlain
     const small = this.#smallBacklogs(pending, this.#rules, Math.min(options.limits.backlogBytes, target / 2))
-    const smallCost = costOf([...small])
+    const smallCost = this.#costOf([...small])
     const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
     const large = pending.filter((portion) => !small.has(portion))
     yield* this.#shrink(large, pendingCost - smallCost, forLarge, cause, isAboveReserve)
@@ -235,9 +244,8 @@ export class Eviction {
     for (const [{ row, bytes, newer, total }, share] of overShare(portions, budget).sort(
       ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp,
     )) {
-      // Evict a small topic entirely, since its cost is mostly overhead. Shortening every small topic would free
-      // little, and give all readers a gap.
-      const evictsWhole = topics.filled > freeTopics && bytes === total && bytes < topicBytes
+      // Shortening every small topic would free little, and give all readers a gap.
+      const evictsWhole = topics.filled > freeTopics && bytes === total && bytes < maxTopicBytes
       let excess = evictsWhole ? bytes : Math.min(total - newer - share, bytesLeft, costLeft)
       do {
         if (removals.isSpent) yield
@@ -305,6 +313,6 @@ export class Eviction {
     for (const portion of pending)
       for (const filter of rules.durable.matchedBy(portion.topic))
         (byFilter.get(filter) ?? byFilter.set(filter, []).get(filter)!).push(portion)
-    return new Set([...byFilter.values()].filter((portions) => costOf(portions) <= maxBytes).flat())
+    return new Set([...byFilter.values()].filter((portions) => this.#costOf(portions) <= maxBytes).flat())
   }
 }

@@ -9,7 +9,7 @@ import { later } from '../loss/expiry-marks.js'
 import type { Interval } from '../values/intervals.js'
 import { intervalsOf, type Loss, type TopicLoss } from '../values/lost-topics.js'
 import type { Rules, Span } from './rules.js'
-import type { TopicRow } from '../storage/topic-rows.js'
+import type { RowCache, TopicRow } from '../storage/topic-rows.js'
 
 /** The most series to process per step, to keep turns short. Reading one counts as `readCost`. */
 const maxSeries = 2_048
@@ -157,25 +157,22 @@ export class Removals {
     this.#record(topic, span, { count, reliable, leased }, rules, cause)
   }
 
-  /**
-   * Records messages that the history does not take, if that needs no record for their topic. It does not if they have
-   * expired and nobody waits, or if the table of those records is full and no policy or filter matches the topic.
-   * @returns false if it has recorded nothing
-   */
-  refused(loss: TopicLoss, isExpired: boolean, rules: Rules): boolean {
-    const { storedHistory } = this.needs
-    const { topics, forgotten, missed } = storedHistory
-    const { topic } = loss
-    if (!isExpired || !rules.isPassed(loss.index)) {
-      const isFlood = topics.withRemovals.size >= maxRemovalMarks && topic !== '' && !topics.all.has(topic)
-      if (!isFlood || rules.names(topic)) return false
+  /** Records consecutive messages that the history does not take. @param cause undefined if they have expired */
+  refused(loss: TopicLoss, cache: RowCache, cause: LossCause | undefined, rules: Rules): void {
+    const { topics, forgotten } = this.needs.storedHistory
+    const { topic, after, index, timestamp, reliableIndex } = loss
+    if (cause === undefined && rules.isPassed(index)) return forgotten.addLoss(loss)
+    const isFlood =
+      topics.withRemovals.size >= maxRemovalMarks && topic !== '' && topics.rowOf(cache) === undefined
+    if (isFlood && !rules.names(topic)) {
       this.#trackDurable(rules)
+      return forgotten.addLoss(
+        loss,
+        cause !== undefined && (rules.isPassed(index) || !rules.isExpired(topic, loss)),
+      )
     }
-    forgotten.addLoss(loss)
-    if (isExpired) return true
-    missed.addLoss(loss)
-    storedHistory.untracked = Math.max(storedHistory.untracked, loss.timestamp)
-    return true
+    const reliable = { count: Math.max(0, reliableIndex - after), index: reliableIndex }
+    this.removed(topic, { first: after + 1, index, timestamp }, index - after, reliable, rules, cause)
   }
 
   /**
@@ -236,8 +233,7 @@ export class Removals {
 
   /** @param isBeyondCount newer messages will need a row anyway, and only a row can tell this removal from a loss */
   #mark(topic: string, message: Loss, reliableIndex: LogIndex, rules: Rules, isBeyondCount = false): void {
-    const { storedHistory } = this.needs
-    const { topics, forgotten } = storedHistory
+    const { topics, forgotten } = this.needs.storedHistory
     if (!rules.isMissed(topic, message)) return forgotten.add(topic, message, reliableIndex)
     const row = topics.all.get(topic)
     const isMarked = row !== undefined && row.removedTimestamp > 0
@@ -248,11 +244,9 @@ export class Removals {
       return topics.markRemoved(topic, message, reliableIndex, rules.containsWindow)
     const last = later(message, { index: row?.removedIndex ?? 0, timestamp: row?.removedTimestamp ?? 0 })
     const intervals = [...intervalsOf(message), ...(row?.removedIn ?? [])]
-    forgotten.add(topic, { ...last, intervals }, Math.max(reliableIndex, row?.removedReliableIndex ?? 0))
+    const reliable = Math.max(reliableIndex, row?.removedReliableIndex ?? 0)
+    forgotten.add(topic, { ...last, intervals }, reliable, !rules.isExpired(topic, last))
     if (isMarked) topics.clearRemoved(row)
-    if (rules.isExpired(topic, last)) return
-    storedHistory.missed.add(topic, last)
-    storedHistory.untracked = Math.max(storedHistory.untracked, last.timestamp)
   }
 
   /**

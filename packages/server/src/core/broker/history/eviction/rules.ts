@@ -224,14 +224,7 @@ export class Rules {
     return isFirst ? 'reliable' : 'unreliable'
   }
 
-  /** The index of the last message that an offline MQTT session would get, or 0 if there is none. */
-  lastReliableOf(slices: readonly Slice[]): LogIndex {
-    let index = 0
-    for (let at = slices.length - 1; at >= 0 && index === 0; at--) index = this.lastReliableIn(slices[at]!)
-    return index
-  }
-
-  /** Like `lastReliableOf`, for the positions [`from`, `to`) of one slice. */
+  /** The index of the last message at the positions [`from`, `to`) that an offline MQTT session would get, or 0. */
   lastReliableIn({ run, index }: Slice, from = 0, to = run.count): LogIndex {
     for (let k = to - 1; k >= from; k--) if (this.#isReliable(run, k)) return index + k
     return 0
@@ -257,7 +250,10 @@ export class Rules {
   /** @param newer the totals of the topic's messages after the span */
   keeps(topic: string, span: Span, newer: Amounts): Kept {
     if (this.isPurged(topic, span)) return 'none'
-    const policy = this.needs.policies.of(topic || undefined)
+    return this.#keepsUnder(this.needs.policies.of(topic || undefined), topic, span, newer)
+  }
+
+  #keepsUnder(policy: RetentionPolicy | undefined, topic: string, span: Span, newer: Amounts): Kept {
     const isWithinShare = newer.bytes < this.shareBytes
     const isWithinLimit = policy === undefined ? isWithinShare : newer.count < policy.messages
     if (isWithinLimit && !this.#isExpiredUnder(policy, topic, span)) return 'all'
@@ -271,26 +267,18 @@ export class Rules {
   }
 
   /**
-   * Judges the usual cases, in which a topic is too small for its limits on count and size to matter.
+   * Like `keeps`, for consecutive messages in the usual cases, in which it does not matter how many newer ones there are.
    * @param totals includes all of the topic's messages from the span on
-   * @returns `kept` if the policy keeps the span's messages, and all later ones; `expired` if it keeps none of them, nor
-   * does a user's backlog; otherwise undefined
    */
-  byAge(
-    topic: string,
-    span: Span,
-    firstTimestamp: Timestamp,
-    totals: Amounts,
-  ): 'expired' | 'kept' | undefined {
+  keepsWhole(topic: string, span: Span, totals: Amounts): 'all' | 'none' | undefined {
     const policy = this.needs.policies.of(topic || undefined)
-    const isWithinLimit =
-      policy === undefined ? totals.bytes < this.shareBytes : totals.count < policy.messages
-    const first = { index: span.first, timestamp: firstTimestamp }
-    if (!isWithinLimit || this.isPurged(topic, first)) return undefined
-    if (!this.#isExpiredUnder(policy, topic, first)) return 'kept'
-    const isSized = (policy?.bytes ?? Infinity) < Infinity || totals.bytes >= this.shareBytes
-    if (isSized || overlaps(this.#userBacklogs, span.first, span.index)) return undefined
-    return span.first === span.index || this.#isExpiredUnder(policy, topic, span) ? 'expired' : undefined
+    const { first, index, timestamp } = span
+    const oldest = first === index ? span : { first, index: first, timestamp: timestamp + first - index }
+    if (totals.count >= (policy?.messages ?? Infinity) || this.isPurged(topic, oldest)) return undefined
+    if (this.#keepsUnder(policy, topic, oldest, totals) === 'all') return 'all'
+    return totals.bytes < this.shareBytes && this.#keepsUnder(policy, topic, span, totals) === 'none'
+      ? 'none'
+      : undefined
   }
 
   /** Whether these messages may go however small their topic is, and no subscriber's position lies before their end. */

@@ -61,6 +61,8 @@ const earlier = (a: Position, b: Position): Position => ({
 })
 
 export class ExpiryMarks {
+  /** The timestamp of the newest loss that has been added. */
+  newest: Timestamp = 0
   readonly #positions = new Map<string, Position>()
   /** The first `#indexed` keys of `#positions`. */
   readonly #policyTree = new TopicTree<string>()
@@ -80,7 +82,11 @@ export class ExpiryMarks {
   /** The filters of the policies at the last call of `addPolicies`. */
   #inEffect: ReadonlySet<string> | undefined
 
-  constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
+  /** @param missed takes the losses whose messages had not expired. They count here too. */
+  constructor(
+    private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>,
+    private readonly missed?: ExpiryMarks,
+  ) {}
 
   get rows(): ExpiryMarkRows {
     return [...this.#positions]
@@ -91,7 +97,7 @@ export class ExpiryMarks {
   }
 
   get byName(): NamedLosses {
-    return { ranges: this.#named.ranges, unnamed: this.#unnamed }
+    return { ranges: [...this.#named.ranges, ...(this.missed?.byName.ranges ?? [])], unnamed: this.#unnamed }
   }
 
   /**
@@ -101,7 +107,7 @@ export class ExpiryMarks {
    */
   of(filter: string | undefined, reliableOnly = false, reader?: Pick<Selection, 'mayRead'>): Position {
     let named = this.#unnamed
-    for (const range of this.#named.matching(filter ?? broadcasts)) {
+    for (const range of this.#rangesOf(filter)) {
       if (reader?.mayRead(range) === false) continue
       named = later(named, {
         index: reliableOnly ? range.reliableIndex : range.index,
@@ -114,8 +120,7 @@ export class ExpiryMarks {
 
   /** The index intervals in which this filter's messages may be gone, in no particular order. */
   intervalsOf(filter: string | undefined, reader: Pick<Selection, 'mayRead' | 'reliableOnly'>): Interval[] {
-    const named = this.#named
-      .matching(filter ?? broadcasts)
+    const named = this.#rangesOf(filter)
       .filter((range) => reader.mayRead(range))
       .flatMap(intervalsOf)
     return between(
@@ -145,24 +150,28 @@ export class ExpiryMarks {
     }
   }
 
-  /** Records that the topic's messages up to this position are gone. */
-  add(topic: string, loss: Loss, reliableIndex = loss.index): void {
+  /** Records that the topic's messages up to this position are gone. @param isMissed they had not expired */
+  add(topic: string, loss: Loss, reliableIndex = loss.index, isMissed = false): void {
     const { index, timestamp } = loss
-    for (const [after, upTo] of intervalsOf(loss))
-      this.#named.addLoss({ topic, after, index: upTo, timestamp, reliableIndex })
-    this.addLoss({ topic, after: index, index, timestamp, reliableIndex })
+    for (const [after, upTo] of [...intervalsOf(loss), [index, index] as const])
+      this.addLoss({ topic, after, index: upTo, timestamp, reliableIndex }, isMissed)
   }
 
   /** The same for one interval of the log. */
-  addLoss(loss: TopicLoss): void {
+  addLoss(loss: TopicLoss, isMissed = false): void {
     const { topic } = loss
-    this.#named.addLoss(loss)
+    this.newest = Math.max(this.newest, loss.timestamp)
+    ;(isMissed ? this.missed! : this.#named).addLoss(loss)
     this.#advance(this.policies.of(topic || undefined)?.filter, loss)
     if (this.#tracked.size === 0) return
     for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
       const before = this.#tracked.get(filter)
       if (before !== undefined) this.#setTracked(filter, later(before, loss))
     }
+  }
+
+  #rangesOf(filter: string | undefined): LostRange[] {
+    return this.#named.matching(filter ?? broadcasts).concat(this.missed ? this.missed.#rangesOf(filter) : [])
   }
 
   #setTracked(filter: string, position: Position): void {
@@ -196,6 +205,7 @@ export class ExpiryMarks {
     for (const filter of filters)
       this.#advance(filter, this.#inEffect?.has(filter) === false ? this.#get(byDefault) : origin)
     this.#inEffect = new Set(filters)
+    this.missed?.addPolicies()
   }
 
   /**
@@ -235,6 +245,7 @@ export class ExpiryMarks {
   }
 
   truncateTo(end: LogIndex): void {
+    this.missed?.truncateTo(end)
     this.#named.truncateTo(end)
     this.#trackedRows = undefined
     this.#unnamed = earlier(this.#unnamed, { index: end, timestamp: Infinity })

@@ -142,7 +142,7 @@ export class History {
    */
   hiddenUpTo(selection: Selection): Timestamp {
     const { storedHistory, logTopics } = this.needs
-    for (const topics of [logTopics.all, storedHistory.topics.matching(selection)]) {
+    for (const topics of [logTopics.all(), storedHistory.topics.matching(selection)]) {
       let [visited, selected] = [0, 0]
       for (const { topic } of topics) {
         if (selection.floorOf(topic) < Infinity) selected++

@@ -30,7 +30,7 @@ export interface TopicTable extends Totals {
   load(records: Iterable<readonly [string, TopicRecord]>): void
   records(): (readonly [string, TopicRecord])[]
   /** The records that have changed in other ways than through `added`. */
-  takeChanges(): Commit['topics']
+  takeChanges(needsRecords: boolean): Commit['topics']
 }
 
 /** The stored messages as of one moment. Until `release`, their segments are not overwritten or compacted. */
@@ -202,7 +202,7 @@ export class SegmentStore {
     }
     const { changes } = segments
     segments.changes = new Changes()
-    const topics = this.topics.takeChanges()
+    const topics = this.topics.takeChanges(files.isVolatile !== true)
     const last = this.#cleaner.changes.splice(0)
     if (files.isVolatile === true) return [data, last]
     // Segments never exist without a manifest, so that a lost one cannot be mistaken for an interrupted first write.

@@ -8,6 +8,7 @@ import type { TopicMatch } from '../../sessions/topic-readers.js'
 import { cut, type Slice } from '../values/chunks.js'
 import { firstWhere } from '../../common/first-where.js'
 import { TopicBloomFilter } from '../../common/topic-bloom-filter.js'
+import type { RowCache } from './topic-rows.js'
 import { clip, type Found, type Query } from '../values/scan.js'
 
 export interface TopicTotals {
@@ -17,9 +18,10 @@ export interface TopicTotals {
   bytes: number
 }
 
-/** One object per topic, for as long as the log has a message of it. */
+/** One object per topic, for at least as long as the log has a message of it. */
 export type LoggedTopic = TopicTotals &
-  TopicMatch & {
+  TopicMatch &
+  RowCache & {
     /** The index of the topic's newest message. After a truncation, this is an upper bound. */
     last: LogIndex
     /** The number of the topic's newest slot in the index. */
@@ -95,8 +97,11 @@ class Page {
 
 const pageRuns = 1_024
 const fewTopics = 16
+const maxVisits = 32_768
 /** Finding a full page's distinct topics, and building their Bloom filter. */
 const firstSearchUs = 250
+/** Topics that have left the log may stay in memory, in case they return, up to this size or twice that of the others. */
+const maxIdleBytes = 16_777_216
 const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule', 'retained', 'purge']
 
 export class LogTopics implements LogProjection {
@@ -106,6 +111,9 @@ export class LogTopics implements LogProjection {
   heapBytes = 0
   #pages: Page[] = []
   readonly #totals = new Map<string, LoggedTopic>()
+  /** The estimated heap used by the topics without messages, and the position of the search for them. */
+  #idleBytes = 0
+  #round: Iterator<LoggedTopic, undefined> | undefined
   /** The log indexes of the entries that delivery must not skip, whatever a client subscribes to (`stopKinds`). */
   #stops: LogIndex[] = []
   /** The page and slot of the last lookup by `at`, which speed up sequential access. */
@@ -119,13 +127,17 @@ export class LogTopics implements LogProjection {
     private readonly voids = new Voids(),
   ) {}
 
-  get all(): Iterable<LoggedTopic> {
-    return this.#totals.values()
+  *all(): Generator<LoggedTopic> {
+    for (const logged of this.#totals.values()) if (logged.count > 0) yield logged
   }
 
   named(topic: string): LoggedTopic | undefined {
-    return this.#totals.get(topic)
+    const logged = this.#totals.get(topic)
+    return logged?.count === 0 ? undefined : logged
   }
+
+  /** Like `named`, but also finds a topic that has left the log and is still in memory. */
+  readonly matchOf = (topic: string): TopicMatch | undefined => this.#totals.get(topic)
 
   /** The topic of the last indexed message at or before this log index. Sequential lookups are fastest. */
   at(index: LogIndex): LoggedTopic | undefined {
@@ -143,7 +155,7 @@ export class LogTopics implements LogProjection {
    * `totalsOf` for the messages at the offsets [`from`, `to`) of a batch, which begin at this log index. It is faster in
    * log order, and gives them the index's own string for their topic, whose hash is known.
    */
-  totalsAt(run: LogRun, from: number, to: number, index: LogIndex): TopicTotals {
+  totalsAt(run: LogRun, from: number, to: number, index: LogIndex): TopicTotals & RowCache {
     const [logged, topic] = [this.at(index), topicAt(run, from) ?? '']
     if (logged?.topic !== topic) return this.totalsOf(topic)
     intern(run, from, to, logged.topic)
@@ -264,10 +276,23 @@ export class LogTopics implements LogProjection {
     if (totals === undefined) {
       this.#totals.set(
         topic,
-        (totals = { topic, count: 0, bytes: 0, last: 0, slot: -1, readers: undefined, revision: 0 }),
+        (totals = {
+          topic,
+          count: 0,
+          bytes: 0,
+          last: 0,
+          slot: -1,
+          readers: undefined,
+          revision: 0,
+          row: undefined,
+          rowsRevision: 0,
+        }),
       )
-      this.heapBytes += heapCosts.loggedTopic(topic)
-    } else intern(run, from, to, totals.topic)
+    } else {
+      intern(run, from, to, totals.topic)
+      if (totals.count === 0) this.#idleBytes -= heapCosts.loggedTopic(topic)
+    }
+    if (totals.count === 0) this.heapBytes += heapCosts.loggedTopic(topic)
     let page = this.#pages[this.#pages.length - 1]
     if (page === undefined || page.topics.length === pageRuns)
       this.#pages.push((page = new Page((page?.number ?? 0) + pageRuns)))
@@ -307,9 +332,23 @@ export class LogTopics implements LogProjection {
       if (!this.#shorten(page, k, dropped)) {
         page.indexes[k]! += dropped
         page.timestamps[k]! += dropped
-        return
+        break
       }
       if (++page.start === page.topics.length) this.#pages.shift()
+    }
+    this.#forgetIdle()
+  }
+
+  #forgetIdle(): void {
+    for (
+      let left = maxVisits;
+      left > 0 && this.#idleBytes > Math.min(2 * this.heapBytes, maxIdleBytes);
+      left--
+    ) {
+      const next = (this.#round ??= this.#totals.values()).next().value
+      if (next === undefined) this.#round = undefined
+      else if (next.count === 0 && this.#totals.delete(next.topic))
+        this.#idleBytes -= heapCosts.loggedTopic(next.topic)
     }
   }
 
@@ -318,7 +357,7 @@ export class LogTopics implements LogProjection {
     this.#pages = []
     this.#stops = []
     this.#totals.clear()
-    this.heapBytes = 0
+    this.heapBytes = this.#idleBytes = 0
   }
 
   /** The timestamp of the topic's message that has `newer` messages after it; 0 if the log does not have it. */
@@ -422,8 +461,11 @@ export class LogTopics implements LogProjection {
     sizes[k]! -= size
     totals.count -= removed
     totals.bytes -= size
-    if (totals.count === 0 && this.#totals.delete(totals.topic))
+    if (totals.count === 0) {
+      totals.slot = -1
       this.heapBytes -= heapCosts.loggedTopic(totals.topic)
+      this.#idleBytes += heapCosts.loggedTopic(totals.topic)
+    }
     return counts[k] === 0
   }
 }

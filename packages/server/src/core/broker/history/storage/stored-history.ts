@@ -47,8 +47,6 @@ export class StoredHistory {
   matches = new RecentMatches()
   /** A lower bound of the time between the previous process's last write and the opening of the store. */
   readonly downtimeMs: number
-  /** The newest timestamp in `missed`, which is all that older releases know of it. */
-  untracked: Timestamp = 0
   /** The write in progress removes messages that ACLs or bans rejected when a partition healed. */
   isScreening = false
   /** The pending or running write includes history copied from another server. */
@@ -81,8 +79,8 @@ export class StoredHistory {
     const { stored } = this.store
     const state = stored?.state as HistoryState | undefined
     this.downtimeMs = stored === undefined ? 0 : files.downtimeSince(stored.moment)
-    this.forgotten = new ExpiryMarks(policies)
     this.missed = new ExpiryMarks(policies)
+    this.forgotten = new ExpiryMarks(policies, this.missed)
     this.damage = new Damage(state?.damage)
     this.#coverage = state?.coverage ?? []
     this.earlierLosses = state?.losses ?? []
@@ -93,6 +91,11 @@ export class StoredHistory {
     this.ages.add(state.ages, this.downtimeMs)
     const former = state.ends === undefined ? { chunks: state.formerChunks } : undefined
     this.ends = { index: state.ends?.index ?? 0, upTo: new Map(state.ends?.upTo), former }
+  }
+
+  /** The newest timestamp in `missed`, which is all that older releases know of it. */
+  get untracked(): Timestamp {
+    return this.missed.newest
   }
 
   /** Changes whenever the messages or the coverage do, except by appending to the end. */
@@ -159,7 +162,7 @@ export class StoredHistory {
     const timestamp = Math.min(from.untracked, upTo)
     const { rows, byName } = from.missed ?? { rows: from.forgotten, byName: from.byName }
     if (timestamp > 0) this.missed.merge(rows, [], { index: 0, timestamp }, byName)
-    this.untracked = Math.max(this.untracked, timestamp)
+    this.missed.newest = Math.max(this.missed.newest, timestamp)
   }
 
   /** Makes readers open their scans again. */

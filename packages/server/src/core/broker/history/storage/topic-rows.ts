@@ -40,6 +40,13 @@ export interface TopicRow {
   readonly thinned: { upTo: Timestamp; count: number; bytes: number }
 }
 
+/** Remembers a topic's row, or that it has none. With many topics, each lookup by name would miss the CPU's cache. */
+export interface RowCache {
+  readonly topic: string
+  row?: TopicRow | undefined
+  rowsRevision?: number
+}
+
 const maxRemovedIntervals = 16
 const notThinned = { upTo: 0, count: 0, bytes: 0 }
 const nowhere: readonly Interval[] = []
@@ -54,11 +61,22 @@ const adopted = [
 /** The layout of a `TopicRecord`. The number of `removedIn` intervals and their bounds follow. */
 const fields = ['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp', ...adopted] as const
 
+/** Names the fields, since a lookup by key would allocate each timestamp anew. */
 function recordOf(row: TopicRow): TopicRecord {
-  const record = fields.map((field) => row[field])
-  record.push(row.removedIn.length)
-  for (const [from, to] of row.removedIn) record.push(from, to)
-  return record
+  const record = [
+    row.count,
+    row.bytes,
+    row.oldestIndex,
+    row.oldestTimestamp,
+    row.newestTimestamp,
+    row.removedIndex,
+    row.removedTimestamp,
+    row.removedReliableIndex,
+    row.reliableUpTo,
+    row.unreliableUpTo,
+    row.removedIn.length,
+  ]
+  return row.removedIn.length === 0 ? record : record.concat(...row.removedIn)
 }
 
 /** The record with another count and size. */
@@ -67,7 +85,7 @@ export const withTotals = (record: TopicRecord, totals: readonly [number, number
   ...record.slice(totals.length),
 ]
 
-function branchOf(topic: string): string {
+export function branchOf(topic: string): string {
   const end = topic.indexOf('/')
   return end === -1 ? topic : topic.slice(0, end)
 }
@@ -87,6 +105,8 @@ export class TopicRows implements TopicTable {
   /** A Bloom filter of the topics, built on demand. Removed topics stay in it until it is full. */
   #sketch: TopicBloomFilter | undefined
   readonly #changed = new Set<TopicRow>()
+  /** Changes whenever a row is added or removed. */
+  #revision = 1
 
   /** Loads the stored records into the table, which must be empty. */
   load(records: Iterable<readonly [string, TopicRecord]>): void {
@@ -129,6 +149,12 @@ export class TopicRows implements TopicTable {
     return this.#changed.size > 0
   }
 
+  rowOf(cache: RowCache): TopicRow | undefined {
+    if (cache.rowsRevision !== this.#revision) cache.row = this.all.get(cache.topic)
+    cache.rowsRevision = this.#revision
+    return cache.row
+  }
+
   /** The number of topics with messages that have this topic's first level. */
   filledBeside(topic: string): number {
     return this.#filledBranches.get(branchOf(topic)) ?? 0
@@ -154,11 +180,14 @@ export class TopicRows implements TopicTable {
     const last = timestamp + count - 1
     if (row.count === 0) this.#fill(row, 1)
     if (row.count === 0 || index < row.oldestIndex) row.oldestIndex = index
-    if (row.count === 0 || timestamp < row.oldestTimestamp) row.oldestTimestamp = timestamp
+    // Each timestamp is an object of its own in memory, so new messages touch as few as possible.
+    if (row.count === 0 || timestamp <= row.newestTimestamp) {
+      if (row.count === 0 || timestamp < row.oldestTimestamp) row.oldestTimestamp = timestamp
+      if (timestamp <= row.thinned.upTo) Object.assign(row.thinned, notThinned)
+    }
     row.newestTimestamp = Math.max(row.newestTimestamp, last)
     if (reliability !== 'unreliable') row.reliableUpTo = Math.max(row.reliableUpTo, last)
     if (reliability !== 'reliable') row.unreliableUpTo = Math.max(row.unreliableUpTo, last)
-    if (timestamp <= row.thinned.upTo) Object.assign(row.thinned, notThinned)
     this.#count(row, count, bytes)
   }
 
@@ -215,8 +244,8 @@ export class TopicRows implements TopicTable {
 
   /** Empties the table after the store was replaced, without recording changes to write. */
   clear(): void {
-    for (const topic of this.all.keys()) if (topic !== '') this.#tree.delete(topic)
-    for (const rows of [this.all, this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
+    for (const row of this.all.values()) this.#close(row)
+    for (const rows of [this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
     this.bytes = this.count = this.filled = this.heapBytes = 0
   }
 
@@ -232,13 +261,13 @@ export class TopicRows implements TopicTable {
     }
   }
 
-  takeChanges(): HistoryWrite['topics'] {
-    const changes = [...this.#changed].map((row) => {
-      if (row.count > 0 || row.removedTimestamp > 0) return [row.topic, recordOf(row)] as const
-      this.all.delete(row.topic)
-      if (row.topic !== '') this.#tree.delete(row.topic)
-      return [row.topic, undefined] as const
-    })
+  takeChanges(needsRecords: boolean): HistoryWrite['topics'] {
+    const changes: HistoryWrite['topics'][number][] = []
+    for (const row of this.#changed) {
+      const isEmpty = row.count === 0 && row.removedTimestamp === 0
+      if (needsRecords) changes.push([row.topic, isEmpty ? undefined : recordOf(row)])
+      if (isEmpty) this.#close(row)
+    }
     this.#changed.clear()
     return changes
   }
@@ -283,6 +312,13 @@ export class TopicRows implements TopicTable {
     this.all.set(topic, row)
     if (topic !== '') this.#tree.set(topic, row)
     this.#sketch?.add(topic)
+    this.#revision++
     return row
+  }
+
+  #close({ topic }: TopicRow): void {
+    this.all.delete(topic)
+    if (topic !== '') this.#tree.delete(topic)
+    this.#revision++
   }
 }

@@ -38,51 +38,40 @@ type Names = Pick<LostRange, 'high' | 'low'>
 
 const maxRanges = 128
 const maxIntervals = 4
-const maxWaiting = 8_192
+/** A flood is more than `maxRanges` new names among this many losses, with no read in between. */
+const floodWindow = 8_192
 const maxNameLength = 64
 
 export class LostTopics {
   /** The ranges of topic names, keyed by their lowest name. They may overlap. */
-  readonly #ranges = new Map<string, LostRange>()
-  /** The losses that have yet to enter the ranges, which costs much less for many at once. */
-  #waiting: TopicLoss[] = []
+  readonly #tallies = new Map<string, Tally>()
+  /** Those that the last merge has left, which are sorted and disjoint. */
+  #merged: Tally[] = []
+  #ranges: readonly LostRange[] | undefined
+  #losses = 0
+  #newNames = 0
 
   get ranges(): readonly LostRange[] {
-    if (this.#waiting.length > 0) this.#takeWaiting()
-    return [...this.#ranges.values()]
+    this.#losses = 0
+    return (this.#ranges ??= Array.from(this.#tallies.values(), ({ range }) => range))
   }
 
-  add(whole: LostRange): void {
-    const range = { ...whole, low: shortened(whole.low), high: shortened(whole.high) }
-    const before = this.#ranges.get(range.low)
-    this.#ranges.set(range.low, before === undefined ? range : joined(before, range))
-    if (this.#ranges.size > maxRanges) this.#halve()
+  add(range: LostRange): void {
+    this.#ranges = undefined
+    this.#open(shortened(range.low)).absorb({ ...range, high: shortened(range.high) })
+    if (this.#tallies.size > maxRanges) this.#halve()
   }
 
+  /** In a flood, a loss inside a merged range only advances that range. Otherwise its name gets a range of its own. */
   addLoss(loss: TopicLoss): void {
-    if (this.#waiting.push(loss) >= maxWaiting) this.#takeWaiting()
-  }
-
-  /** Once there are more names than ranges, a loss inside an already merged range only advances that range. */
-  #takeWaiting(): void {
-    const losses = this.#waiting
-    this.#waiting = []
-    const singles = new Map<string, Tally>()
-    const merged = this.ranges
-      .filter(({ low, high }) => low < high)
-      .sort(byName)
-      .map(({ low, high }) => new Tally(low, high))
-    let tally: Tally | undefined
-    for (const loss of losses) {
-      const name = shortened(loss.topic)
-      if (singles.size <= maxRanges) tally = undefined
-      else if (tally?.covers(name) !== true) tally = merged[firstWhere(merged, ({ low }) => low > name) - 1]
-      if (tally?.covers(name) !== true)
-        tally = singles.get(name) ?? singles.set(name, new Tally(name, name)).get(name)!
-      tally.add(loss)
-    }
-    const all = [...singles.values(), ...merged.filter(({ timestamp }) => timestamp > 0)]
-    for (const each of singles.size > maxRanges ? fewer(all) : all) this.add(each.range)
+    const name = shortened(loss.topic)
+    this.#ranges = undefined
+    if (this.#losses++ % floodWindow === 0) this.#newNames = 0
+    const isFlood = this.#newNames > maxRanges
+    const around = isFlood ? this.#merged[firstWhere(this.#merged, ({ low }) => low > name) - 1] : undefined
+    if (around !== undefined && name <= around.high) return around.add(loss)
+    this.#open(name).add(loss)
+    if (this.#tallies.size > maxRanges) this.#halve()
   }
 
   /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
@@ -91,53 +80,71 @@ export class LostTopics {
   }
 
   truncateTo(end: LogIndex): void {
-    for (const range of this.ranges) this.#ranges.set(range.low, clipped(range, end, Infinity))
+    const { ranges } = this
+    this.#tallies.clear()
+    this.#merged = []
+    for (const range of ranges) this.add(clipped(range, end, Infinity))
   }
 
+  #open(low: string): Tally {
+    if (!this.#tallies.has(low)) this.#newNames++
+    return this.#tallies.get(low) ?? this.#tallies.set(low, new Tally(low)).get(low)!
+  }
+
+  /** Keeps apart at most half of the ranges: those that share the shortest prefix with the previous one. */
   #halve(): void {
-    const sorted = [...this.#ranges.values()].sort(byName)
-    const isBoundary = boundariesIn(sorted)
-    this.#ranges.clear()
-    let current = sorted[0]!
-    for (const [k, range] of sorted.entries()) {
-      current = isBoundary[k]! ? range : joined(current, range)
-      this.#ranges.set(current.low, current)
-    }
+    const sorted = [...this.#tallies.values()].sort((a, b) => (a.low < b.low ? -1 : 1))
+    let reach = ''
+    const likeness = sorted.map(({ low, high }, k) => {
+      const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
+      if (high > reach) reach = high
+      return common
+    })
+    const limit = new Float64Array(likeness).sort()[maxRanges / 2]!
+    this.#merged = []
+    sorted.forEach((tally, k) => {
+      if (likeness[k]! < limit) return this.#merged.push(tally)
+      this.#merged.at(-1)!.absorb(tally.range)
+      return this.#tallies.delete(tally.low)
+    })
   }
 }
 
-/** The losses of one batch in a range of names. */
+/** The losses in a range of names. */
 class Tally {
-  index = 0
-  timestamp = 0
-  reliableIndex = 0
+  high: string
+  #index = 0
+  #timestamp = 0
+  #reliableIndex = 0
   /** The newest interval, and the others. A gap up to `#closedUpTo` wide would not be among the widest. */
   #after = 0
   #upTo = 0
   #intervals: Interval[] = []
   #closedUpTo = 0
 
-  constructor(
-    readonly low: string,
-    public high: string,
-  ) {}
-
-  get range(): LostRange {
-    const { low, high, index, timestamp, reliableIndex } = this
-    const intervals = coarsened([...this.#intervals, [this.#after, this.#upTo]], maxIntervals)
-    return { low, high, index, timestamp, reliableIndex, intervals }
+  constructor(readonly low: string) {
+    this.high = low
   }
 
-  covers(name: string): boolean {
-    return this.low <= name && name <= this.high
+  get range(): LostRange {
+    const { low, high } = this
+    const intervals = coarsened([...this.#intervals, [this.#after, this.#upTo]], maxIntervals)
+    return {
+      low,
+      high,
+      index: this.#index,
+      timestamp: this.#timestamp,
+      reliableIndex: this.#reliableIndex,
+      intervals,
+    }
   }
 
   add({ after, index, timestamp, reliableIndex }: Omit<TopicLoss, 'topic'>): void {
-    this.index = Math.max(this.index, index)
-    this.timestamp = Math.max(this.timestamp, timestamp)
-    this.reliableIndex = Math.max(this.reliableIndex, reliableIndex)
+    this.#index = Math.max(this.#index, index)
+    this.#timestamp = Math.max(this.#timestamp, timestamp)
+    this.#reliableIndex = Math.max(this.#reliableIndex, reliableIndex)
     if (after >= index) return
-    const isNear = this.#upTo > 0 && after - this.#upTo <= this.#closedUpTo && index >= this.#after
+    const isNear = this.#upTo > 0 && Math.max(after - this.#upTo, this.#after - index) <= this.#closedUpTo
     if (!isNear && this.#upTo > 0 && this.#intervals.push([this.#after, this.#upTo]) > 2 * maxIntervals) {
       const all = (this.#intervals = coarsened(this.#intervals, maxIntervals))
       if (all.length === maxIntervals)
@@ -147,42 +154,12 @@ class Tally {
     this.#upTo = isNear ? Math.max(this.#upTo, index) : index
   }
 
-  absorb(other: Tally): void {
-    if (other.high > this.high) this.high = other.high
-    for (const [after, index] of [
-      ...other.#intervals,
-      [other.#after, other.#upTo],
-      [other.index, other.index],
-    ])
-      this.add({ after, index, timestamp: other.timestamp, reliableIndex: other.reliableIndex })
+  absorb(range: LostRange): void {
+    const { high, timestamp, reliableIndex } = range
+    if (high > this.high) this.high = high
+    for (const [after, index] of intervalsOf(range)) this.add({ after, index, timestamp, reliableIndex })
+    this.add({ after: range.index, index: range.index, timestamp, reliableIndex })
   }
-}
-
-/**
- * Merges loss records into fewer, each for a range of similar topic names.
- * @param all sorted and modified in place
- */
-function fewer(all: Tally[]): Tally[] {
-  const isBoundary = boundariesIn(all.sort(byName))
-  const tallies: Tally[] = []
-  all.forEach((each, k) => (isBoundary[k]! ? tallies.push(each) : tallies.at(-1)!.absorb(each)))
-  return tallies
-}
-
-/**
- * For each range, whether it stays separate from the previous one. At most `maxRanges / 2` do: those with the shortest
- * common prefix.
- * @param sorted more than `maxRanges` ranges
- */
-function boundariesIn(sorted: readonly Names[]): boolean[] {
-  let reach = ''
-  const likeness = sorted.map(({ low, high }, k) => {
-    const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
-    if (high > reach) reach = high
-    return common
-  })
-  const limit = new Float64Array(likeness).sort()[maxRanges / 2]!
-  return likeness.map((common) => common < limit)
 }
 
 export function mayMatchIn(filter: string): (range: Names) => boolean {
@@ -213,18 +190,6 @@ function coverOf({ low, high }: LostRange): string | undefined {
   const end = low.slice(0, commonLength(low, high)).lastIndexOf('/')
   return end === -1 ? undefined : `${low.slice(0, end)}/+/#`
 }
-
-const byName = (a: Names, b: Names): number => (a.low < b.low ? -1 : 1)
-
-/** Merges two ranges of topic names and their losses. `a` must not begin after `b`. */
-const joined = (a: LostRange, b: LostRange): LostRange => ({
-  low: a.low,
-  high: a.high > b.high ? a.high : b.high,
-  index: Math.max(a.index, b.index),
-  timestamp: Math.max(a.timestamp, b.timestamp),
-  reliableIndex: Math.max(a.reliableIndex, b.reliableIndex),
-  intervals: coarsened([...intervalsOf(a), ...intervalsOf(b)], maxIntervals),
-})
 
 export const clipped = (range: LostRange, index: LogIndex, timestamp: Timestamp): LostRange => ({
   ...range,

@@ -306,7 +306,6 @@ export class HistoryWriter implements LogProjection {
     const { storedHistory } = this.needs
     const { cutoffFloors, policyEnds } = this.needs.history
     storedHistory.forgotten.addPolicies()
-    storedHistory.missed.addPolicies()
     const end = this.#endFrom(upTo)
     this.#sessions.update(this.#listedUpTo(end))
     const rules = new Rules(

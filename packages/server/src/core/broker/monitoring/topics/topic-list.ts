@@ -117,7 +117,7 @@ function* eachTopic(
     const topic = name || broadcastFilter
     if (matches(topic) && retained.of(name) === undefined && (!mayHide || hasMessages(name))) visit(topic)
   }
-  yield* forEach(logTopics.all, ({ topic }) => consider(topic))
+  yield* forEach(logTopics.all(), ({ topic }) => consider(topic))
   yield* forEach(storedHistory.topics.all.values(), ({ topic, count }) => {
     if (count > 0 && logTopics.named(topic) === undefined) consider(topic)
   })
