@@ -50,6 +50,11 @@ export class ColdBlocks {
     return block.runs
   }
 
+  /** Compaction reads every block once. Left in the cache, they would live until a full garbage collection. */
+  dropTo(index: LogIndex): void {
+    while ((this.#blocks[0]?.runs.last ?? Infinity) <= index) this.#remove(this.#blocks[0]!)
+  }
+
   clear(): void {
     this.#blocks = []
     this.#byUse.clear()

@@ -84,6 +84,7 @@ export class TieredRuns {
   dropTo(index: LogIndex): LogRun[] {
     const cold = this.#between(this.#base + 1, Math.min(index, this.#coldEnd))
     this.#base = Math.max(this.#base, index)
+    this.#cold?.dropTo(index)
     return index > this.#coldEnd ? cold.concat(this.#takeFromTail(index)) : cold
   }
 

@@ -153,8 +153,10 @@ export class ExpiryMarks {
   /** Records that the topic's messages up to this position are gone. @param isMissed they had not expired */
   add(topic: string, loss: Loss, reliableIndex = loss.index, isMissed = false): void {
     const { index, timestamp } = loss
-    for (const [after, upTo] of [...intervalsOf(loss), [index, index] as const])
-      this.addLoss({ topic, after, index: upTo, timestamp, reliableIndex }, isMissed)
+    const intervals = intervalsOf(loss)
+    if (intervals.at(-1)?.[1] !== index) intervals.push([index, index])
+    for (const each of intervals)
+      this.addLoss({ topic, after: each[0], index: each[1], timestamp, reliableIndex }, isMissed)
   }
 
   /** The same for one interval of the log. */

@@ -34,7 +34,7 @@ const postingBytes = 16
 
 /** The part of `total` that falls to the record's messages at [`from`, `to`). The parts always add up to the total. */
 export const shareOf = (total: number, { count }: Posting, from: number, to: number): number =>
-  Math.floor((total * to) / count) - Math.floor((total * from) / count)
+  to - from === count ? total : Math.floor((total * to) / count) - Math.floor((total * from) / count)
 
 /** The record's messages at the positions [`from`, `to`). */
 export const stretchOf = (record: Posting, from = 0, to = record.count): Stretch => ({
