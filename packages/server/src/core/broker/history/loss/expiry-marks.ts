@@ -63,7 +63,7 @@ const earlier = (a: Position, b: Position): Position => ({
 export class ExpiryMarks {
   /** The timestamp of the newest loss that has been added. */
   newest: Timestamp = 0
-  readonly #positions = new Map<string, Position>()
+  readonly #positions = new Map<string, { index: LogIndex; timestamp: Timestamp }>()
   /** The first `#indexed` keys of `#positions`. */
   readonly #policyTree = new TopicTree<string>()
   #indexed = 0
@@ -89,7 +89,7 @@ export class ExpiryMarks {
   ) {}
 
   get rows(): ExpiryMarkRows {
-    return [...this.#positions]
+    return Array.from(this.#positions, ([policy, position]) => [policy, { ...position }])
   }
 
   get tracked(): ExpiryMarkRows {
@@ -164,7 +164,7 @@ export class ExpiryMarks {
     const { topic } = loss
     this.newest = Math.max(this.newest, loss.timestamp)
     ;(isMissed ? this.missed! : this.#named).addLoss(loss)
-    this.#advance(this.policies.of(topic || undefined)?.filter, loss)
+    this.#advance(this.policies.of(topic || undefined)?.filter ?? byDefault, loss)
     if (this.#tracked.size === 0) return
     for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
       const before = this.#tracked.get(filter)
@@ -194,8 +194,11 @@ export class ExpiryMarks {
     return position
   }
 
-  #advance(policy: string | undefined, position: Position): void {
-    this.#positions.set(policy ?? byDefault, later(this.#get(policy ?? byDefault), position))
+  #advance(policy: string, position: Position): void {
+    const own = this.#positions.get(policy)
+    if (own === undefined) return void this.#positions.set(policy, later(this.#get(policy), position))
+    own.index = Math.max(own.index, position.index)
+    own.timestamp = Math.max(own.timestamp, position.timestamp)
   }
 
   /**

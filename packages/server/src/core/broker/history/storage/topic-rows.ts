@@ -228,11 +228,11 @@ export class TopicRows implements TopicTable {
   ): void {
     const { index, timestamp } = loss
     const row = this.#edit(topic)
+    if (row.removedTimestamp === 0) this.withRemovals.add(row)
     row.removedIn = coarsened([...row.removedIn, ...intervalsOf(loss)], maxRemovedIntervals, matters)
     row.removedReliableIndex = Math.max(row.removedReliableIndex, reliableIndex)
     row.removedIndex = Math.max(row.removedIndex, index)
     row.removedTimestamp = Math.max(row.removedTimestamp, timestamp)
-    this.withRemovals.add(row)
   }
 
   clearRemoved(row: TopicRow): void {
