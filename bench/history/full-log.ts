@@ -114,12 +114,17 @@ async function fill(processes: PeerProcesses, count: number, topics: number): Pr
   return count
 }
 
-const ingest = (messages: number, topics: number) => (): Promise<Figures> =>
-  withServers({ flags: smallLog, policyMs: month }, async (processes) => {
-    await fill(processes, 300_000, topics)
-    const costs = await costsOf(processes, () => fill(processes, messages, topics))
-    return { ...costs, ...(await storedOf(processes)) }
-  })
+const keeping: Setup = { flags: smallLog, policyMs: month }
+const expiring: Setup = { flags: [...smallLog, '--retention-age', '5s'] }
+
+const ingest =
+  (messages: number, topics: number, setup = keeping) =>
+  (): Promise<Figures> =>
+    withServers(setup, async (processes) => {
+      await fill(processes, 300_000, topics)
+      const costs = await costsOf(processes, () => fill(processes, messages, topics))
+      return { ...costs, ...(await storedOf(processes)) }
+    })
 
 /** A consumer group has no worker while its jobs are published. One worker then takes them all. */
 const backlog = (topics: number) => (): Promise<Figures> =>
@@ -174,6 +179,7 @@ const rows: Readonly<Record<string, readonly Case[]>> = {
     ['full log', commands({ flags: ['--retention-age', '5s'], policyMs: 20_000 }, 30_000, 200)],
   ],
   topics: [1, 5_000, 50_000].map((topics) => [`${topics} topics`, ingest(500_000, topics)]),
+  expiry: [5_000, 50_000].map((topics) => [`${topics} topics`, ingest(5_000_000, topics, expiring)]),
   messages: [500_000, 5_000_000].map((count) => [`${count} messages`, ingest(count, devices)]),
   backlog: [10, 5_000].map((topics) => [`${topics} topics`, backlog(topics)]),
   overflow: [10, 5_000].map((topics) => [`${topics} topics`, overflow(topics)]),

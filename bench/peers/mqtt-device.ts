@@ -1,4 +1,5 @@
 /** An MQTT 3.1.1 device. It reconnects to the next server, and resends what was not acknowledged. */
+import type { SecureContext } from 'node:tls'
 import { field, head, packet, packetTypes, walkPackets } from './mqtt-wire.js'
 import { RawConnection, type Wire } from './raw-connection.js'
 import type { Take } from './system.js'
@@ -19,6 +20,7 @@ export interface DeviceOptions {
   readonly ports: readonly number[]
   /** The loopback source address to connect from. */
   readonly address?: string | undefined
+  readonly tls?: SecureContext | undefined
 }
 
 export class Device {
@@ -45,13 +47,14 @@ export class Device {
 
   /** Retries until a server accepts the connection. */
   async connect(): Promise<void> {
-    const { ports, address } = this.options
+    const { ports, address, tls } = this.options
     while (!this.#isClosed) {
       try {
         const connection = await RawConnection.open(
           ports[this.#attempts++ % ports.length]!,
           this.#wire,
           address,
+          tls,
         )
         connection.onClosed = () => {
           this.#connection = undefined

@@ -6,6 +6,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { SecureContext } from 'node:tls'
 
 export const host = '127.0.0.1'
 /** The kernel counts processor time in hundredths of a second. */
@@ -26,6 +27,8 @@ export interface PeerProcess {
 export class PeerProcesses {
   readonly folder: string
   readonly all: PeerProcess[] = []
+  /** Set if MQTT devices must use TLS. */
+  tls: SecureContext | undefined
   #isEnding = false
 
   /** @param ports the servers' ports, by index */

@@ -156,6 +156,28 @@ const trafficRow = (id: string, title: string, names: string, options: Row['opti
   }
 }
 
+/** @param names JWP, and its peer if it has one */
+const fleetRow = (id: string, title: string, names: string, options: Row['options']): Row => {
+  const [jwp, ...peers] = names.split(' ')
+  return {
+    id,
+    title,
+    workload: fleet,
+    limitSeconds: 400,
+    options,
+    systems: pick(fleets, names),
+    columns: [
+      ...perMessage,
+      column('stormMs', 'ms until all have subscribed'),
+      column('backMs', 'ms until all are back after kill -9'),
+      column('doubled', 'doubled'),
+    ],
+    ratios: peers.map((peer) => [jwp!, peer]),
+  }
+}
+
+const fleetPair = 'jwp-fleet mosquitto-fleet'
+const productionPair = 'jwp-production mosquitto-tls'
 const onDisk = 'jwp-mqtt-data ref-node-mqtt-data mosquitto'
 const commands = { pattern: 'commands', clients: 5_000 } as const
 const trafficRows: readonly Row[] = [
@@ -169,6 +191,7 @@ const trafficRows: readonly Row[] = [
     ...commands,
     isAtLeaf: true,
   }),
+  trafficRow('commands-production', 'commands in the production layout', productionPair, commands),
   trafficRow('shared', 'the same devices, read by a $share group of 50', 'jwp-mqtt-data mosquitto', {
     ...commands,
     pattern: 'shared',
@@ -314,28 +337,25 @@ const workloadRows: readonly Row[] = [
     columns: perMessage,
     ratios: mqttRatios('-qos1'),
   },
-  {
-    id: 'fleet',
-    title: 'chain of 3, 10,000 persistent MQTT sessions with a topic each, QoS 1, ACLs',
-    workload: fleet,
-    limitSeconds: 400,
-    options: {},
-    systems: fleets,
-    columns: [
-      ...perMessage,
-      column('stormMs', 'ms until all have subscribed'),
-      column('backMs', 'ms until all are back after kill -9'),
-      column('doubled', 'doubled'),
-    ],
-    ratios: [['jwp-fleet', 'mosquitto-fleet']],
-  },
+  fleetRow(
+    'fleet',
+    'chain of 3, 10,000 persistent MQTT sessions with a topic each, QoS 1, ACLs',
+    fleetPair,
+    {},
+  ),
+  fleetRow('fleet-production', 'the same in the production layout', productionPair, {}),
+  fleetRow('fleet-small', 'chain of 3, 60 such sessions', 'jwp-fleet', {
+    clients: 60,
+    rate: 60,
+    warmUpSeconds: 5,
+  }),
   ...trafficRows,
   ...[true, false].map((isClean): Row => ({
     id: isClean ? 'mqtt-filters' : 'mqtt-filters-persistent',
     title: `one server, 400 ${isClean ? 'clean' : 'persistent'} MQTT sessions with 500 filters each`,
     workload: subscriptions,
     options: { clients: 400, topics: 500, isClean },
-    systems: fleets,
+    systems: pick(fleets, fleetPair),
     columns: [column('kbPerSubscription', 'kB per subscription')],
     ratios: [['jwp-fleet', 'mosquitto-fleet']],
   })),

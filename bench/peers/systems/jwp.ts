@@ -144,19 +144,29 @@ export async function startCluster(
 }
 
 /** @returns the clock's flags */
-async function startEtcd(processes: PeerProcesses): Promise<string[]> {
-  const ports = await freePorts(2, host)
-  const [url, peer] = [`http://${host}:${ports[0]}`, `http://${host}:${ports[1]}`]
-  processes.start(undefined, 'etcd', [
-    ...['--name', 'only', '--data-dir', join(processes.folder, 'etcd'), '--initial-cluster', `only=${peer}`],
-    ...['--listen-client-urls', url, '--advertise-client-urls', url],
-    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-  ])
-  await untilOpen(ports[0]!)
-  return ['--peers', url]
+export async function startEtcd(processes: PeerProcesses, count = 1): Promise<string[]> {
+  const ports = await freePorts(2 * count, host)
+  const urls = ports.map((port) => `http://${host}:${port}`)
+  const [clients, peers] = [urls.slice(0, count), urls.slice(count)]
+  const cluster = peers.map((peer, k) => `etcd-${k}=${peer}`).join(',')
+  for (const [k, url] of clients.entries())
+    processes.start(undefined, 'etcd', [
+      ...[
+        '--name',
+        `etcd-${k}`,
+        '--data-dir',
+        join(processes.folder, `etcd-${k}`),
+        '--initial-cluster',
+        cluster,
+      ],
+      ...['--listen-client-urls', url, '--advertise-client-urls', url],
+      ...['--listen-peer-urls', peers[k]!, '--initial-advertise-peer-urls', peers[k]!],
+    ])
+  for (const port of ports.slice(0, count)) await untilOpen(port)
+  return ['--peers', clients.join(',')]
 }
 
-const profileFlags = (folder: string, server: number): string[] => [
+export const profileFlags = (folder: string, server: number): string[] => [
   ...['--cpu-prof', '--cpu-prof-interval', '500'],
   ...['--cpu-prof-dir', folder, '--cpu-prof-name', `server-${server}.cpuprofile`],
 ]

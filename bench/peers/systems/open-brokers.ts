@@ -6,13 +6,17 @@ import { pathToFileURL } from 'node:url'
 import { whyNotOnPath, type OpenBroker } from '../system.js'
 import { startCluster } from './jwp.js'
 import { mosquittoCommand, startOne } from './mqtt.js'
+import { startMosquittoTls, startProduction } from './production.js'
 import { serverFile, startOrdered } from './references.js'
 
+const diskFlags = (server: number, folder: string): string[] => [
+  '--no-balance',
+  '--data',
+  join(folder, `data-${server}`),
+]
+
 function jwp(name: string, note: string, hasDisk: boolean): OpenBroker {
-  const flagsOf = (server: number, folder: string): string[] => [
-    '--no-balance',
-    ...(hasDisk ? ['--data', join(folder, `data-${server}`)] : []),
-  ]
+  const flagsOf = hasDisk ? diskFlags : () => ['--no-balance']
   return {
     name,
     note,
@@ -44,6 +48,19 @@ export const openBrokers: readonly OpenBroker[] = [
       process.env['NODE_OPTIONS'] = `--import=${pathToFileURL(serverFile('allocation-counter')).href}`
       return onDisk.start(servers, cpuProfiles)
     },
+  },
+  {
+    name: 'jwp-production',
+    note: 'strict, with three clocks on etcd, and TLS',
+    whyMissing: () => whyNotOnPath('etcd'),
+    start: (_, cpuProfiles) => startProduction(diskFlags, cpuProfiles),
+  },
+  {
+    name: 'mosquitto-tls',
+    note: 'one server with TLS, nothing stored',
+    whyMissing: () => whyNotOnPath('mosquitto'),
+    // Started as root, Mosquitto would switch to a user who cannot read the key.
+    start: () => startMosquittoTls(() => ['user root']),
   },
   baseline('ref-node-mqtt', "JWP's message flow for MQTT packets, with one topic lookup per server", false),
   baseline('ref-node-mqtt-data', 'the same, with fsync before PUBACK', true),

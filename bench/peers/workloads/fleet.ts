@@ -32,6 +32,7 @@ function deviceOf(system: FleetSystem, processes: PeerProcesses, k: number, opti
     filters: Array.from({ length: topics }, (_, n) => `dev/${name}/${n}`),
     isPersistent: !isClean,
     ports: processes.ports.map((_, n) => processes.portOf(k + n * step)),
+    tls: processes.tls,
   })
 }
 

@@ -29,7 +29,7 @@ function withTraffic(measure: (cell: Cell) => Promise<Outcome>): Workload {
       options.servers ?? 3,
       options.cpuProfiles,
     )
-    const traffic = new Traffic(processes.ports, options)
+    const traffic = new Traffic(processes.ports, { ...options, tls: processes.tls })
     try {
       const startMs = performance.now()
       await traffic.connect()

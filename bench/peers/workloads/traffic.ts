@@ -1,5 +1,5 @@
 /** MQTT clients that exchange messages between seeded random senders and topics, and check every delivery. */
-import { Device } from '../mqtt-device.js'
+import { Device, type DeviceOptions } from '../mqtt-device.js'
 import { field } from '../mqtt-wire.js'
 import { nowUs, numberAt, putNumber } from '../payload.js'
 import { drain } from './drain.js'
@@ -39,7 +39,7 @@ export class Traffic {
    */
   constructor(
     servers: readonly number[],
-    { pattern = 'commands', clients = 1, isAtLeaf = false }: CellOptions,
+    { pattern = 'commands', clients = 1, isAtLeaf = false, tls }: CellOptions & Pick<DeviceOptions, 'tls'>,
     first?: number,
   ) {
     const { qos, filters, topics, publishers } = (this.#pattern = patterns[pattern](clients, first ?? 0))
@@ -60,7 +60,7 @@ export class Traffic {
         filters: own,
         isPersistent: qos > 0,
       }
-      const device = new Device({ ...options, qos, ports, address })
+      const device = new Device({ ...options, qos, ports, address, tls })
       device.take = (bytes, offset) => this.#received(k, bytes, offset)
       return device
     })
