@@ -2,7 +2,7 @@
 import test from 'ava'
 import { MemoryFiles } from '@jwp/server/core/internal'
 import { LostTopics } from '#dist/core/broker/history/values/lost-topics.js'
-import { HistoryCore, range } from './support/history-core.js'
+import { HistoryCore, mebibyte, range } from './support/history-core.js'
 
 const [topics, retentionMs, graceMs] = [400, 10_000, 60_000]
 
@@ -120,4 +120,23 @@ test('the losses of a few topics do not advance the range of names that an earli
   const before = newestOf('a/501')
   for (const k of range(1_000, 2_000)) add(`a/50${2 * (k % 2)}`, k)
   t.deepEqual([newestOf('a/501'), newestOf('a/502')], [before, 1_999])
+})
+
+test('expiry and purges go on while the log fills faster than the history writes', (t) => {
+  const s = new HistoryCore({ retentionMs, retentionBytes: 4 * mebibyte })
+  s.setPolicy('kept/#', { ageMs: 3_600_000 })
+  s.publish('kept/secret', 2, 'secret')
+  s.publish('brief', 2, 'brief')
+  const flood = (): unknown => s.publish('kept/busy', 30, 'x'.repeat(50_000))
+  for (let k = 0; k < 4; k++) flood()
+  t.deepEqual(storedTopics(s).sort(), ['brief', 'kept/busy', 'kept/secret'])
+  const steps: (() => void)[] = (s.slowWrites = [])
+  for (let k = 0; k < 4; k++) flood()
+  s.purge('kept/secret')
+  for (let k = 0; k < 16; k++) {
+    flood()
+    for (const step of steps.splice(0)) step()
+    t.true(steps.length > 0, 'the next write has begun')
+  }
+  t.deepEqual([storedTopics(s), s.fileText.includes('"text":"secret"')], [['kept/busy'], false])
 })

@@ -58,6 +58,7 @@ export class HistoryWriter implements LogProjection {
   #pausedUntilMs = 0
   #nextAgesMs = 0
   #storedAge = 0
+  #isRemovalOwed = false
   /**
    * The revision of the loss counts that was last written to the store. Undefined until the stored counts have been
    * read.
@@ -116,6 +117,8 @@ export class HistoryWriter implements LogProjection {
       () => [...log.mixedRunsBetween(log.base + 1, upTo)].reduce((sum, run) => sum + run.byteLength, 0),
     )
     if (this.isBusy || !this.#prepare(upTo)) return covered
+    // While the log is behind, one write follows another, and `tick` never finds the store idle.
+    if (this.#isRemovalOwed) this.#removeDue()
     const admission = new Admission(this.needs, this.#rules(upTo, old), this.#eviction, this.#removals)
     // Eviction runs only after the write, so the write must fit in the space that is free now.
     const maxBytes = storedHistory.topics.bytes + storedHistory.store.spareBytes * maxWriteShare
@@ -127,21 +130,17 @@ export class HistoryWriter implements LogProjection {
   }
 
   tick(): void {
-    const { storedHistory, history, time, log, policies, lossLedger } = this.needs
+    const { storedHistory, history, time, log, lossLedger } = this.needs
     this.#resumeLosses()
     storedHistory.ages.look(log.lastTimestamp, time.nowMs)
     if (time.nowMs >= Math.min(this.#nextCountMs, history.policyEnds.nextMs ?? Infinity))
       this.#advanceByteLimits()
+    this.#isRemovalOwed = storedHistory.isWriting
     if (storedHistory.isWriting) return
-    const isExpiryDue = this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs
-    const needsRules = storedHistory.topics.all.size > 0 && (isExpiryDue || this.#eviction.isDue)
+    const needsRules = storedHistory.topics.all.size > 0 && (this.#isExpiryDue || this.#eviction.isDue)
     if (needsRules && !this.#prepare(log.base)) return
     this.#eviction.watchDisk(() => this.#rules())
-    if (time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
-    if (this.#eviction.isDue) this.#eviction.makeRoom(this.#rules())
-    else if (storedHistory.topics.all.size === 0) this.#finishEnforcing()
-    else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
-    else if (isExpiryDue) this.#expire()
+    this.#removeDue()
     const areAgesDue =
       time.nowMs >= this.#nextAgesMs && (storedHistory.ages.newest !== this.#storedAge || this.#areAgesStale)
     const isDue = areAgesDue || lossLedger.revision !== this.#storedLosses
@@ -246,6 +245,19 @@ export class HistoryWriter implements LogProjection {
   #advanceByteLimits(): void {
     this.#nextCountMs = this.needs.time.nowMs + expireEveryMs
     this.needs.history.policyEnds.advance()
+  }
+
+  get #isExpiryDue(): boolean {
+    return this.#enforced !== this.needs.policies.version || this.needs.time.nowMs >= this.#nextExpiryMs
+  }
+
+  /** Takes a step of eviction or expiry. Not during a write. */
+  #removeDue(): void {
+    if (this.needs.time.nowMs >= this.#nextHolesMs) this.#reviewLosses()
+    if (this.#eviction.isDue) this.#eviction.makeRoom(this.#rules())
+    else if (this.needs.storedHistory.topics.all.size === 0) this.#finishEnforcing()
+    else if (this.needs.time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
+    else if (this.#isExpiryDue) this.#expire()
   }
 
   #expire(): void {
