@@ -1,5 +1,6 @@
 /** Messages excluded by a policy, purge or age limit are hidden from readers, erased, and not reported as a gap. */
 import test from 'ava'
+import { overShare } from '#dist/core/broker/history/values/fair-shares.js'
 import { LostTopics } from '#dist/core/broker/history/values/lost-topics.js'
 import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
 
@@ -171,5 +172,17 @@ test('message losses that are recorded in bulk are all found by topic, although 
   t.deepEqual(
     ['', 'chat/#', 'z'].flatMap((filter) => lost.matching(filter)),
     [],
+  )
+})
+
+test('fair shares among many topics are found in short steps, and spare the lighter branch', (t) => {
+  const rows = range(0, 20_000).map((k) => ({ topic: k < 100 ? `chat/${k}` : `dev/${k}/cmd`, bytes: 10 }))
+  const steps = overShare(rows, 100_500)
+  let [step, count] = [steps.next(), 0]
+  for (; step.done !== true; step = steps.next()) count++
+  t.true(count > 50, String(count))
+  t.deepEqual(
+    step.value,
+    rows.slice(100).map((row) => [row, 5]),
   )
 })

@@ -97,19 +97,21 @@ test('skipping unmatched messages inspects only a few pages of the topic index',
 test("a topic's cached subscribers equal a fresh lookup after any change", (t) => {
   const topics = ['a', 'a/b', 'a/c', 'b']
   const step = fc.record({
-    does: fc.constantFrom('add', 'add', 'remove', 'forget', 'drop'),
+    does: fc.constantFrom('add', 'add', 'remove', 'forget', 'drop', 'shorten'),
     client: fc.constantFrom(...[1, 2, 3].map(asClientId)),
     filter: fc.constantFrom(...topics, 'a/+', 'a/#', '#', '+/b'),
   })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const logTopics = new LogTopics(partial({}))
-      const readers = new TopicReaders(undefined, (topic) => logTopics.named(topic))
+      const readers = new TopicReaders(undefined, logTopics.matchOf)
       let last = 0
       for (const { does, client, filter } of steps) {
+        // The topics that have just left the log stay in memory, with their subscribers.
+        if (does === 'shorten') logTopics.settle(last - 2)
         if (does === 'drop') logTopics.settle(last)
         else if (does === 'forget') readers.forget(client)
-        else readers[does](client, [filter])
+        else readers[does === 'shorten' ? 'add' : does](client, [filter])
         for (const topic of topics) {
           logTopics.applyActivities(runOf(topic, 1, ++last), last)
           t.deepEqual(readers.matched(logTopics.at(last)!), readers.of(topic))
@@ -118,4 +120,24 @@ test("a topic's cached subscribers equal a fresh lookup after any change", (t) =
     }),
     { numRuns: 300 },
   )
+})
+
+test('topics that have left the log are not listed, and only a bounded number stay in memory', (t) => {
+  const logTopics = new LogTopics(partial({}))
+  const topics = Array.from({ length: 1_000 }, (_, k) => `dev/${1_000 + k}`)
+  topics.forEach((topic, k) => logTopics.applyActivities(runOf(topic, 1, k + 1), k + 1))
+  const inMemory = (): string[] => topics.filter((topic) => logTopics.matchOf(topic) !== undefined)
+  const { heapBytes } = logTopics
+  logTopics.settle(900)
+  t.deepEqual(
+    Array.from(logTopics.all(), ({ topic }) => topic),
+    topics.slice(900),
+  )
+  t.deepEqual([inMemory().length, logTopics.heapBytes], [300, heapBytes / 10])
+  const returning = inMemory()[0]!
+  t.is(logTopics.named(returning), undefined)
+  logTopics.applyActivities(runOf(returning, 2, 1_001), 1_001)
+  t.deepEqual([...logTopics.runsOf(returning)], [[1_001, 2]])
+  logTopics.settle(1_002)
+  t.deepEqual([inMemory(), logTopics.heapBytes], [[], 0])
 })

@@ -1,5 +1,7 @@
 /** Decides which topics the history admits, and evicts the largest topics' oldest messages when space runs out. */
 import type { LogIndex } from '@jwp/protocol'
+import { sortInSteps } from '../../../base/in-steps.js'
+import type { Steps } from '../../../base/turn-budget.js'
 import type { LossCause } from '../../common/loss-ledger.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import { heapFor } from '../../quotas/quotas.js'
@@ -23,6 +25,8 @@ const smallTopicBytes = 65_536
 const plainShare = 1 / 4
 /** The most series to examine per topic. Beyond this, the whole topic counts as undelivered. */
 const maxWalked = 4_096
+/** The cost of visiting a topic, counted in series. */
+const visitCost = 1 / 16
 /** A topic counts with its heap, and as much again for the garbage collector's headroom. */
 const heapFactor = 2
 /** This many topics count nothing, and no further one adds more than `maxTopicBytes`. */
@@ -216,7 +220,7 @@ export class Eviction {
     // Undelivered messages go only if the history is still too large, and only by portions that are up to date.
     if (sparesPending || !this.isOverCapacity || pending.some(({ row }) => shrunk.has(row))) return
     const rest = target - forPlain
-    const small = this.#smallBacklogs(pending, this.#rules, Math.min(options.limits.backlogBytes, target / 2))
+    const small = yield* this.#smallBacklogs(pending, Math.min(options.limits.backlogBytes, target / 2))
     const smallCost = this.#costOf([...small])
     const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
     const large = pending.filter((portion) => !small.has(portion))
@@ -241,9 +245,9 @@ export class Eviction {
     const budget = bytesIn(portions) * (room < cost ? room / cost : 1)
     let [bytesLeft, costLeft] = [bytesIn(portions) - budget, cost - room]
     const shrunk = new Set<TopicRow>()
-    for (const [{ row, bytes, newer, total }, share] of overShare(portions, budget).sort(
-      ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp,
-    )) {
+    const victims = yield* this.#paced(overShare(portions, budget))
+    const oldestFirst = sortInSteps(victims, ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp)
+    for (const [{ row, bytes, newer, total }, share] of yield* this.#paced(oldestFirst)) {
       // Shortening every small topic would free little, and give all readers a gap.
       const evictsWhole = topics.filled > freeTopics && bytes === total && bytes < maxTopicBytes
       let excess = evictsWhole ? bytes : Math.min(total - newer - share, bytesLeft, costLeft)
@@ -270,6 +274,13 @@ export class Eviction {
     return shrunk
   }
 
+  *#paced<Result>(steps: Steps<Result>): Generator<void, Result> {
+    for (; ; yield) {
+      const step = this.needs.turnBudget.run(steps)
+      if (step.done === true) return step.value
+    }
+  }
+
   /** Measures in steps. Cursors only advance, so a message that counts as delivered stays so. */
   *#portions(): Generator<void, { plain: Portion[]; pending: Portion[] }> {
     const [plain, pending]: [Portion[], Portion[]] = [[], []]
@@ -277,6 +288,7 @@ export class Eviction {
       if (this.removals.isSpent) yield
       const { topic } = row
       const bytes = this.#pendingBytes(row, this.#rules)
+      this.removals.spend(visitCost)
       if (bytes > 0) pending.push({ row, topic, bytes, newer: 0, total: row.bytes })
       if (row.bytes > bytes)
         plain.push({ row, topic, bytes: row.bytes - bytes, newer: bytes, total: row.bytes })
@@ -308,11 +320,14 @@ export class Eviction {
   }
 
   /** Selects the undelivered messages that belong to a durable filter whose whole backlog is at most `maxBytes`. */
-  #smallBacklogs(pending: readonly Portion[], rules: Rules, maxBytes: number): Set<Portion> {
+  *#smallBacklogs(pending: readonly Portion[], maxBytes: number): Generator<void, Set<Portion>> {
     const byFilter = new Map<string, Portion[]>()
-    for (const portion of pending)
-      for (const filter of rules.durable.matchedBy(portion.topic))
+    for (const portion of pending) {
+      if (this.removals.isSpent) yield
+      this.removals.spend(visitCost)
+      for (const filter of this.#rules.durable.matchedBy(portion.topic))
         (byFilter.get(filter) ?? byFilter.set(filter, []).get(filter)!).push(portion)
+    }
     return new Set([...byFilter.values()].filter((portions) => this.#costOf(portions) <= maxBytes).flat())
   }
 }

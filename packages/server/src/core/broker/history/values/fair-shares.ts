@@ -1,33 +1,41 @@
 /** Max-min fairness along the topic tree: at each level the heaviest branches shrink first. */
+import { sortInSteps } from '../../../base/in-steps.js'
+import type { Steps } from '../../../base/turn-budget.js'
 
 interface Weighted {
   readonly topic: string
   readonly bytes: number
 }
 
+const [stepRows, stepUs] = [1_024, 1_000]
+
 /** Divides a byte budget fairly among topics. Returns the topics that exceed their share, each with that share. */
-export function overShare<Row extends Weighted>(
+export function* overShare<Row extends Weighted>(
   rows: readonly Row[],
   budget: number,
-  depth = 0,
-): [Row, number][] {
-  if (bytesIn(rows) <= budget) return []
-  if (rows.length === 1) return [[rows[0]!, budget]]
-  const branches = new Map<string | undefined, Row[]>()
-  for (const row of rows) {
-    const level = row.topic.split('/', depth + 1)[depth]
-    const branch = branches.get(level) ?? branches.set(level, []).get(level)!
-    branch.push(row)
-  }
-  const lightestFirst = [...branches.values()].map((branch) => [branch, bytesIn(branch)] as const)
-  let left = budget
-  return lightestFirst
-    .sort((a, b) => a[1] - b[1])
-    .flatMap(([branch, bytes], k) => {
-      const share = Math.min(bytes, left / (branches.size - k))
+): Steps<[Row, number][]> {
+  const over: [Row, number][] = []
+  let visits = 0
+  function* divide(some: readonly Row[], room: number, depth: number): Steps<void> {
+    if (++visits % stepRows === 0) yield stepUs
+    if (some.length === 1) return void over.push([some[0]!, room])
+    const branches = new Map<string | undefined, { rows: Row[]; bytes: number }>()
+    for (const row of some) {
+      if (++visits % stepRows === 0) yield stepUs
+      const level = row.topic.split('/', depth + 1)[depth]
+      const branch = branches.get(level) ?? branches.set(level, { rows: [], bytes: 0 }).get(level)!
+      branch.rows.push(row)
+      branch.bytes += row.bytes
+    }
+    let [left, count] = [room, branches.size]
+    for (const branch of yield* sortInSteps([...branches.values()], (a, b) => a.bytes - b.bytes)) {
+      const share = Math.min(branch.bytes, left / count--)
       left -= share
-      return overShare(branch, share, depth + 1)
-    })
+      if (share < branch.bytes) yield* divide(branch.rows, share, depth + 1)
+    }
+  }
+  if (bytesIn(rows) > budget) yield* divide(rows, budget, 0)
+  return over
 }
 
 export const bytesIn = (rows: readonly Weighted[]): number => rows.reduce((sum, { bytes }) => sum + bytes, 0)
