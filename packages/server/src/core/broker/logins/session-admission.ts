@@ -22,6 +22,7 @@ export interface Holder {
 const smallWillBytes = 1_280
 /** Unreleased QoS 2 messages that a client may have whatever its quota. Common clients have at most 20 in flight. */
 const freeReceipts = 20
+const maxLossTests = 16
 
 export class SessionAdmission {
   constructor(private readonly needs: DeliveryParts) {}
@@ -131,21 +132,24 @@ export class SessionAdmission {
     const { persistent } = this.needs
     const progress = persistent.get(key, 'p')
     const after = Math.max(progress?.mark ?? Infinity, progress?.sentUpTo ?? 0)
-    const filters = persistent
+    const current = persistent
       .all(key, 's')
-      .flatMap(([filter, { qos }]) => (qos > 0 && !isShared(filter) ? [filter] : []))
+      .flatMap(([filter, row]) => (row.qos > 0 && !isShared(filter) ? [{ filter, after: row.after }] : []))
     const former = persistent.formerOf(key).filter(({ qos }) => qos > 0)
     const inFlight = progress === undefined ? [] : inFlightIndexes(progress)
-    if (filters.length + former.length + inFlight.length === 0) return () => false
+    if (current.length + former.length + inFlight.length === 0) return () => false
     const until = former.reduce((last, row) => Math.max(last, row.until), 0)
-    const formerAfter = (index: LogIndex): string[] => [
-      ...new Set(former.filter((row) => row.until > index).map(({ filter }) => filter)),
-    ]
+    const filters = [...new Set([...current, ...former].map(({ filter }) => filter))]
     const lacksInFlight = (asks: 'none' | 'known'): boolean | undefined =>
-      lacksAny(this.needs, { client, filters: [...filters, ...formerAfter(0)] }, inFlight, asks)
+      lacksAny(this.needs, { client, filters }, inFlight, asks)
     const tests = [
-      this.#lossTest(client, filters, after, Infinity),
-      this.#lossTest(client, formerAfter(after), after, until),
+      ...this.#lossTests(client, current, after, Infinity),
+      ...this.#lossTests(
+        client,
+        former.filter((row) => row.until > after),
+        after,
+        until,
+      ),
       () => lacksInFlight('none') && lacksInFlight('known'),
     ]
     return () => {
@@ -154,22 +158,36 @@ export class SessionAdmission {
     }
   }
 
-  #lossTest(
+  /**
+   * Tests each subscription from its own beginning, if that is after `position`. With many different beginnings, some
+   * are tested from an earlier one.
+   */
+  *#lossTests(
     client: ClientState['id'],
-    filters: string[],
-    after: LogIndex,
+    rows: readonly { readonly filter: string; readonly after: LogIndex }[],
+    position: LogIndex,
     upTo: LogIndex,
-  ): () => boolean | undefined {
+  ): Generator<() => boolean | undefined> {
     const { log } = this.needs
-    if (after >= log.base || filters.length === 0) return () => false
-    const reader = openBacklog(
-      this.needs,
-      { client, filters, broadcasts: false, ...onlyReliable(filters) },
-      after,
-    )
-    return () => {
-      reader.resume()
-      return reader.lossesAre === 'final' ? reader.missedIn(after, Math.min(upTo, log.base)) > 0 : undefined
+    const startOf = (row: (typeof rows)[number]): LogIndex => Math.max(position, row.after)
+    const starts = [...new Set(rows.map(startOf))].filter((start) => start < log.base).sort((a, b) => a - b)
+    const step = Math.ceil(starts.length / maxLossTests)
+    for (let k = 0; k < starts.length; k += step) {
+      const [after, next] = [starts[k]!, starts[k + step] ?? log.base]
+      const filters = [
+        ...new Set(
+          rows.filter((row) => startOf(row) >= after && startOf(row) < next).map(({ filter }) => filter),
+        ),
+      ]
+      const reader = openBacklog(
+        this.needs,
+        { client, filters, broadcasts: false, ...onlyReliable(filters) },
+        after,
+      )
+      yield () => {
+        reader.resume()
+        return reader.lossesAre === 'final' ? reader.missedIn(after, Math.min(upTo, log.base)) > 0 : undefined
+      }
     }
   }
 }

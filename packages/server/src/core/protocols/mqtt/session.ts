@@ -184,10 +184,10 @@ export class Session implements SendingNeeds {
 
   reliableAfter(index: LogIndex): Reliable {
     const { settledUpTo: upTo } = this.sending
-    const filters = this.subscriptions.reliable(index)
-    return index < upTo
-      ? { filters, upTo, awaited: this.sending.awaited(index + 1, upTo) }
-      : { filters, upTo: Infinity }
+    if (index >= upTo) return this.subscriptions.reliable(index)
+    // A message in flight may have been sent under a subscription that has since been replaced.
+    const { filters } = this.subscriptions.reliable(index, Infinity)
+    return { filters, upTo, awaited: this.sending.awaited(index + 1, upTo) }
   }
 
   /**

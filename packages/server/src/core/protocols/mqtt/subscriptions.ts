@@ -119,12 +119,21 @@ export class Subscriptions {
     this.newest = Math.min(this.newest, end)
   }
 
-  /** The filters whose messages after this index must not be lost. */
-  reliable(after: LogIndex): string[] {
-    const filters = new Set([...this.all].filter(([, { qos }]) => qos > 0).map(([filter]) => filter))
-    for (const [filter, rows] of this.former)
-      if (rows.some(({ qos, until }) => qos > 0 && until > after)) filters.add(filter)
-    return [...filters]
+  /**
+   * The filters whose messages after this index must not be lost, and the index at which the next such subscription
+   * begins. What a filter lost before its subscription began does not concern the session.
+   */
+  reliable(after: LogIndex, begunBy = after): { filters: string[]; upTo: LogIndex } {
+    const filters = new Set<string>()
+    let upTo = Infinity
+    const add = (filter: string, row: Row): void => {
+      if (row.qos === 0 || (row.until ?? Infinity) <= after) return
+      if (row.after <= begunBy) filters.add(filter)
+      else upTo = Math.min(upTo, row.after)
+    }
+    for (const [filter, row] of this.all) add(filter, row)
+    for (const [filter, rows] of this.former) for (const row of rows) add(filter, row)
+    return { filters: [...filters], upTo }
   }
 
   hasReliable(after: LogIndex): boolean {
