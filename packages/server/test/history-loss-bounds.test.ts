@@ -3,7 +3,7 @@ import test from 'ava'
 import fc from 'fast-check'
 import { coarsened, type Interval } from '#dist/core/broker/history/values/intervals.js'
 import { TopicRows } from '#dist/core/broker/history/storage/topic-rows.js'
-import { HistoryCore, numbersOf } from './support/history-core.js'
+import { connectPacket, HistoryCore, numbersOf, range } from './support/history-core.js'
 
 const login = { subscribe: ['chat/#'] }
 
@@ -76,4 +76,60 @@ test('merging index intervals down to a maximum count still covers every index o
       ),
     ),
   )
+})
+
+/** A session that waits for two messages, behind two of another topic that have expired. */
+function behindExpired(): HistoryCore {
+  const s = new HistoryCore({ retentionMs: 5_000 })
+  const publish = s.mqttPublisher()
+  s.offlineSession('cmd')
+  for (const text of ['first', 'second']) for (const topic of ['cmd', 'news']) publish(1, [topic], text)
+  s.publish('busy', 30)
+  s.lone.pass(20_000)
+  return s
+}
+
+const subscribe = {
+  type: 'subscribe',
+  id: 1,
+  subscriptions: [{ filter: 'news', qos: 1, retainHandling: 0 }],
+} as const
+const whole = { isPresent: true, texts: ['first', 'second'] }
+
+test('an MQTT session that adds a filter during its backlog does not end for earlier losses of that filter', (t) => {
+  for (const receiveMaximum of [1, 10]) {
+    const s = behindExpired()
+    const client = s.openMqtt()
+    client.send(connectPacket({ clientId: 'cmd', receiveMaximum }), subscribe)
+    s.lone.pass(2_000)
+    t.false(client.close().some(({ type }) => type === 'disconnect'))
+    s.publish('busy', 30)
+    s.lone.pass(20_000)
+    t.deepEqual(s.resumeSession('cmd'), whole)
+  }
+})
+
+test('an MQTT session that has added a filter during its backlog ends for a later loss of that filter', (t) => {
+  const s = behindExpired()
+  s.openMqtt().close(connectPacket({ clientId: 'cmd', receiveMaximum: 1 }), subscribe)
+  s.disk.roomBytes = 0
+  s.mqttPublisher()(1, ['news'], 'lost')
+  s.publish('busy', 100)
+  t.false(s.resumeSession('cmd').isPresent)
+})
+
+test('raising a count limit does not turn what it had expired into a gap', (t) => {
+  let s = new HistoryCore()
+  s.setPolicy('few', { messages: 2 })
+  const numbers = range(0, 4)
+    .flatMap(() => s.publish('few', 1))
+    .slice(-2)
+  s.publish('busy', 30)
+  s.lone.pass(5_000)
+  s.setPolicy('few', { messages: 10 })
+  for (let round = 0; round < 3; round++) {
+    t.deepEqual(s.page('few'), { numbers, gap: undefined })
+    s.lone.pass(2_000)
+    if (round === 1) s = s.restarted()
+  }
 })

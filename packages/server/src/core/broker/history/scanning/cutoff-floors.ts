@@ -64,6 +64,7 @@ export class CutoffFloors {
         upTo,
         messages === undefined ? 0 : this.#beyondCount(topic, messages, timestamp),
         messages === undefined ? 0 : this.#beforeLoss(topic, timestamp),
+        messages === undefined ? 0 : this.#removedBeyond(topic, messages, timestamp),
       )
     return floor
   }
@@ -80,6 +81,12 @@ export class CutoffFloors {
     const lost = storedHistory.topics.all.get(topic)?.removedTimestamp ?? 0
     // Stop just before the lost message. If it counted as expired too, readers would not be told of the loss.
     return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
+  }
+
+  /** If the topic still has as many messages as a count limit allowed, older removed ones had expired, and are no loss. */
+  #removedBeyond(topic: string, kept: number, upTo: Timestamp): Timestamp {
+    const removed = this.needs.storedHistory.topics.all.get(topic)?.removedTimestamp ?? 0
+    return removed === 0 || kept === 0 ? 0 : Math.min(removed, this.#beyondCount(topic, kept - 1, upTo) - 1)
   }
 
   #cutoffOf(scope: string, index: LogIndex): Cutoff {
