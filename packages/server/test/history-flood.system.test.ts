@@ -198,3 +198,16 @@ test('the default history in memory holds the backlogs of 30,000 offline devices
   for (const topic of sample)
     t.deepEqual(s.resumeSession(topic), { isPresent: true, texts: ['x'.repeat(100)] })
 })
+
+test('a history that is full of small topics shows as full, and a flood costs few of its backlogs', (t) => {
+  const s = new HistoryCore({ historyBytes: 8 * mebibyte })
+  s.idleGroup('dev/+')
+  s.publish((k) => `dev/${k}`, 6_000, '')
+  s.publish('other', 30)
+  const { bytes, capacity } = s.lone.core.status().history!
+  t.true(bytes > 0.9 * capacity && bytes < capacity, `${bytes} of ${capacity}`)
+  s.publish((k) => `junk/${k}`, 500, '')
+  s.publish('other', 30)
+  const lost = s.losses['pending history-full']!
+  t.true(lost > 0 && lost < 6_000 / 6, String(lost))
+})

@@ -244,7 +244,7 @@ function describeLog({ gauge, counter }: Figures): void {
   gauge('jwp_retained_bytes', 'Size of retained messages in memory', ({ figures }) => figures.retainedBytes)
   gauge(
     'jwp_history_bytes',
-    'Size of the messages kept beyond the log',
+    'Size of the messages kept beyond the log, and of their topics',
     ({ status }) => status.history?.bytes ?? 0,
   )
   gauge('jwp_history_messages', 'Messages kept beyond the log', ({ status }) => status.history?.messages ?? 0)

@@ -14,7 +14,7 @@ import type { History } from '../scanning/history.js'
 import type { AgeMark } from '../values/message-ages.js'
 
 export interface CopierNeeds extends StorageParts {
-  readonly historyWriter: Pick<HistoryWriter, 'capacity' | 'disk' | 'isBusy' | 'write'>
+  readonly historyWriter: Pick<HistoryWriter, 'capacity' | 'disk' | 'isBusy' | 'usedBytes' | 'write'>
   readonly losses: Pick<Losses, 'holes' | 'missing'>
   readonly history: Pick<History, 'agesForCopy'>
   readonly sources: Sources
@@ -85,8 +85,8 @@ export class Copier implements TreeListener {
 
   get status(): NonNullable<ServerStatus['history']> {
     const { storedHistory, historyWriter, losses } = this.needs
-    const { bytes, count: messages } = storedHistory.topics
-    const { disk } = historyWriter
+    const { count: messages } = storedHistory.topics
+    const { disk, usedBytes: bytes } = historyWriter
     const left = entriesIn(this.#coming)
     const toCopy = left === 0 ? 0 : left / (left + (this.#progress?.entries ?? 0))
     return {

@@ -20,6 +20,8 @@ const diskBytes = 10_737_418_240
 const lowWater = 0.95
 /** The same if the topics are many and small, so that a visit would otherwise free little. */
 const lowWaterOfManyTopics = 0.7
+/** Undelivered messages are worth more visits. */
+const lowWaterOfBacklogs = 0.9
 const smallTopicBytes = 65_536
 /** The share reserved for history that no subscriber is waiting for, so that one large backlog cannot erase it. */
 const plainShare = 1 / 4
@@ -82,12 +84,12 @@ export class Eviction {
   /** The most bytes that the history may hold at present. Undelivered messages may exceed this on a low disk. */
   get capacity(): number {
     const { plainBytes, allBytes, floorBytes } = this.floor
-    const toFloor = this.#used + this.needs.storedHistory.store.spareBytes - floorBytes
+    const toFloor = this.used + this.needs.storedHistory.store.spareBytes - floorBytes
     return Math.min(this.limit, allBytes, plainBytes === Infinity ? Math.max(0, toFloor) : plainBytes)
   }
 
   get isOverCapacity(): boolean {
-    return this.#used > Math.min(this.limit, this.floor.allBytes, this.floor.plainBytes)
+    return this.used > Math.min(this.limit, this.floor.allBytes, this.floor.plainBytes)
   }
 
   /** Whether `makeRoom` has work. */
@@ -112,7 +114,7 @@ export class Eviction {
         topics.bytes,
       )
     }
-    this.floor.look(this.#used, plainBytes, incomingBytes)
+    this.floor.look(this.used, plainBytes, incomingBytes)
   }
 
   /** Discards the cached heap estimates of the filters. */
@@ -169,7 +171,8 @@ export class Eviction {
     return counted.bytes + Math.max(0, topics.heapBytes - counted.total)
   }
 
-  get #used(): number {
+  /** The history's size as counted against its limit. */
+  get used(): number {
     const { bytes, filled } = this.needs.storedHistory.topics
     return bytes + this.#overheadOf(filled)
   }
@@ -200,7 +203,7 @@ export class Eviction {
     const { storedHistory, options } = this.needs
     const { floor } = this
     const { topics } = storedHistory
-    const used = this.#used
+    const used = this.used
     const isFull = used > this.limit
     const sparesPending = !isFull && used <= floor.allBytes
     const ceiling = sparesPending ? floor.plainBytes : floor.allBytes
@@ -216,10 +219,10 @@ export class Eviction {
     const isAboveReserve = (): boolean => !isFull && floor.allBytes === Infinity
     const isAboveFloor = (): boolean => isAboveReserve() && floor.plainBytes === Infinity
     const shrunk = yield* this.#shrink(plain, plainCost, forPlain, cause, isAboveFloor)
-    if (sparesPending && floor.plainBytes < Infinity) floor.plainBytes = Math.max(ceiling, this.#used)
+    if (sparesPending && floor.plainBytes < Infinity) floor.plainBytes = Math.max(ceiling, this.used)
     // Undelivered messages go only if the history is still too large, and only by portions that are up to date.
     if (sparesPending || !this.isOverCapacity || pending.some(({ row }) => shrunk.has(row))) return
-    const rest = target - forPlain
+    const rest = Math.max(target, isFull ? this.limit * lowWaterOfBacklogs : 0) - forPlain
     const small = yield* this.#smallBacklogs(pending, Math.min(options.limits.backlogBytes, target / 2))
     const smallCost = this.#costOf([...small])
     const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
@@ -255,7 +258,7 @@ export class Eviction {
         if (removals.isSpent) yield
         if (bytesLeft <= 0 || costLeft <= 0 || hasPassed()) return shrunk
         if (topics.all.get(row.topic) !== row) break
-        const [rules, before, usedBefore] = [this.#rules, row.bytes, this.#used]
+        const [rules, before, usedBefore] = [this.#rules, row.bytes, this.used]
         const isLeased = (series: Series): boolean =>
           rules.leasedIn(row.topic, removals.spanOf(series)).length > 0
         // Compaction may have changed the sizes since they were measured, so also stop at the undelivered messages.
@@ -268,7 +271,7 @@ export class Eviction {
         shrunk.add(row)
         excess -= before - row.bytes
         bytesLeft -= before - row.bytes
-        costLeft -= usedBefore - this.#used
+        costLeft -= usedBefore - this.used
       } while (removals.isSpent && excess > 0)
     }
     return shrunk

@@ -86,6 +86,10 @@ export class HistoryWriter implements LogProjection {
     return this.#eviction.capacity
   }
 
+  get usedBytes(): number {
+    return this.#eviction.used
+  }
+
   get oldestBacklog(): OldestBacklog {
     return this.#users.oldest
   }
