@@ -138,7 +138,7 @@ function healAndCheck(world: World, judge: Judge): RunResult {
     world.advanceUntil(() => whyTooManyClients(world) === undefined, 60_250)
   // Wait for convergence once more, since a periodic log entry that keeps idle sessions alive may be in flight.
   // A client that withholds acknowledgements may first need several doublings of its window, at 3 s each.
-  const growthMs = plan.mqttClients?.some(({ withholds }) => withholds === true) === true ? 15_000 : 0
+  const growthMs = plan.mqttClients?.some(({ withholds }) => withholds === true) === true ? 30_000 : 0
   if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs + growthMs, 10)
   judge.judgeEnd()
   return {

@@ -154,7 +154,9 @@ export class MqttClient {
     if (this.server?.isAlive !== true || !this.#isSubscribed) return 'has no session'
     const { lead } = this.#connection!
     const silentMs = this.parts.queue.nowMs - (lead.samples.at(-1)?.atMs ?? 0)
-    if (this.plan.withholds === true && lead.now >= initialWindow && silentMs <= windowDoublesEveryMs)
+    // A window that acknowledgements had widened starts again from its initial size.
+    const doublings = 1 + Math.floor(Math.log2(lead.now / initialWindow))
+    if (this.plan.withholds === true && silentMs <= doublings * windowDoublesEveryMs)
       return 'waits for its window to grow'
     const [id] = this.outbound.inFlight.keys()
     return id === undefined ? undefined : `waits for an answer to its packet ${id}`
