@@ -143,6 +143,10 @@ test('a tRPC client gets an error instead of a partial replay if messages after 
   const { port, publisher } = await startAll(t, ['--retention-bytes', '1MiB'])
   const { cursor } = await publisher.send({ text: 'had' }, { topic: 'news' })
   await overflowLog(publisher)
+  await eventually('the first message after the cursor has left the log', async () => {
+    const { messages } = await publisher.history('news', { after: cursor, limit: 1 })
+    return messages[0]?.activity['n'] !== 0
+  })
   t.like(await failureOf(eventsAt(port, cursor)), {
     messages: 0,
     error: { message: 'messages may be missing: reload', data: { code: 'PRECONDITION_FAILED' } },
