@@ -217,3 +217,45 @@ test.serial('a page consumes jobs, retries one, and joins again when its server 
     ['warning attempt 1 at a job of the group pages has failed: not yet'],
   )
 })
+
+test.serial(
+  'a page that is left writes its last messages, and confirms those that it has handled',
+  async (t) => {
+    const { home, far } = await startCluster(t)
+    const login = { username: 'ann', secret: 'sesame' }
+    await register({ ...login, servers: [`localhost:${home}`] })
+    const witness = await connect({ servers: [`localhost:${far}`] })
+    t.teardown(() => witness.close({ now: true }))
+    const heard: unknown[] = []
+    const farewells = witness.subscribe('farewells')
+    void farewells.forEach(({ activity }) => void heard.push(activity['text']))
+    await farewells.ready
+    const page = await (await startChromium(t)).newPage()
+    const options = { ...login, device: 'phone', limits: { confirmEveryMs: 600_000 } }
+    const open = async (): Promise<void> => {
+      await page.goto(addressOfPage(home))
+      await page.evaluate(`import('/client.js').then(async ({ connect }) => {
+      window.news = []
+      window.own = await connect(${JSON.stringify(options)})
+      const subscription = own.subscribe('news', { durable: true })
+      subscription.forEach(({ activity }) => void news.push(activity.text))
+      await subscription.ready
+    })`)
+    }
+    const newsAfter = async (text: string): Promise<unknown> => {
+      await witness.send({ text }, { topic: 'news' })
+      await page.waitForFunction(`news.includes('${text}')`)
+      return page.evaluate('news')
+    }
+    await open()
+    t.deepEqual(await newsAfter('first'), ['first'])
+    await page.evaluate(
+      `addEventListener('pagehide', () => own.send({ text: 'gone' }, { topic: 'farewells' }))`,
+    )
+    await page.goto('about:blank')
+    await eventually('the last message arrives', () => heard.length > 0)
+    t.deepEqual(heard, ['gone'])
+    await open()
+    t.deepEqual(await newsAfter('second'), ['second'])
+  },
+)

@@ -74,6 +74,15 @@ export function onReconnectHint(call: () => void): () => void {
   }
 }
 
+/** Calls back before a reload or navigation, after which the page runs no further task. Returns as above. */
+export function onPageHide(call: () => void): () => void {
+  if (typeof addEventListener === 'undefined') return () => undefined
+  addEventListener('pagehide', call)
+  return () => {
+    removeEventListener('pagehide', call)
+  }
+}
+
 /**
  * The default server URLs. The first is the folder that `client.js` was loaded from, which a proxy may map to the
  * servers. The second is the page's origin, for a copied or bundled library. Empty for a `file:` page.

@@ -227,6 +227,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#onReconnectHint()
+      case 'leaving':
+        return this.isOnline && !this.#closing.hasLoggedOut ? this.#progress.confirm() : undefined
       case 'progress':
         return this.#liveness.heard(this.#time.nowMs)
       case 'command':

@@ -62,6 +62,8 @@ export type ClientInput =
   | { readonly type: 'disconnected'; readonly info?: string | undefined }
   /** A hint that servers may be reachable again, or that the process was suspended. It ends any reconnect backoff. */
   | { readonly type: 'way-back' }
+  /** The program may end without `close`, so what it has handled is confirmed now. */
+  | { readonly type: 'leaving' }
   /** Part of a line has arrived. */
   | { readonly type: 'progress' }
   /** The shell has added this password, from the program's function, to the current LOGIN. */

@@ -11,7 +11,15 @@ import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type En
 import { tlsOf } from './check-options.js'
 import { dialTlsFrom, type ConnectOptions } from './connect-options.js'
 import { CredentialSource } from './credential-source.js'
-import { nextTick, afterThisTurn, alarmClock, dialServer, dialTlsOf, onReconnectHint } from './platform.js'
+import {
+  nextTick,
+  afterThisTurn,
+  alarmClock,
+  dialServer,
+  dialTlsOf,
+  onPageHide,
+  onReconnectHint,
+} from './platform.js'
 import { noteRawPayload } from './raw-payload.js'
 import type { ServerConnection } from './server-connection.js'
 
@@ -30,10 +38,12 @@ export class ClientDriver {
   #tlsFailure: string | undefined
   /** Fetches the password or token to add to a login; undefined if the core already has the credentials. */
   readonly #credentials: CredentialSource | undefined
-  readonly #stopListening: () => void
+  readonly #listenerRemovals: readonly (() => void)[]
   #connection: ServerConnection | undefined
   #dialling: { cancel(): void } | undefined
   #isPaused = false
+  /** The page is being left, so that a write cannot wait for the next task. */
+  #isLeaving = false
   /** Lines queued during this turn, to be written together. */
   #outgoing: string[] = []
 
@@ -67,9 +77,17 @@ export class ClientDriver {
         this.handle({ type: 'tick' })
       },
     })
-    this.#stopListening = onReconnectHint(() => {
-      this.handle({ type: 'way-back' })
-    })
+    this.#listenerRemovals = [
+      onReconnectHint(() => {
+        this.#isLeaving = false
+        this.handle({ type: 'way-back' })
+      }),
+      onPageHide(() => {
+        this.#isLeaving = true
+        this.handle({ type: 'leaving' })
+        this.#flush()
+      }),
+    ]
   }
 
   get isOnline(): boolean {
@@ -122,7 +140,7 @@ export class ClientDriver {
       case 'disconnect':
         return this.#disconnect()
       case 'stop':
-        this.#stopListening()
+        for (const remove of this.#listenerRemovals) remove()
         return this.#notify(effect)
       default:
         return this.#notify(effect)
@@ -250,7 +268,8 @@ export class ClientDriver {
 
   #send(command: ClientCommand): void {
     if (this.#outgoing.length === 0) {
-      afterThisTurn(() => {
+      const later = this.#isLeaving ? nextTick : afterThisTurn
+      later(() => {
         this.#flush()
       })
     }

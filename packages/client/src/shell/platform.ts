@@ -51,6 +51,9 @@ export const onReconnectHint =
   () =>
     undefined
 
+/** Node has no page, so this does nothing either. */
+export const onPageHide = onReconnectHint
+
 /** The default servers. Only browsers have any. */
 export const defaultServers = (_needsTls: boolean): readonly string[] => []
 
