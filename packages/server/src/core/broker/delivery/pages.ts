@@ -36,6 +36,8 @@ interface Request {
   count: number
   bytes: number
   hiddenUpTo: Timestamp
+  /** A message after `knownGoneUpTo` may be hidden. */
+  hasNewlyHidden?: boolean
   /**
    * The timestamp of the last applied entry when the scan reached the end of the log. Later messages are not on the
    * page.
@@ -153,7 +155,7 @@ export class Pages implements SessionListener {
   /** @returns whether the request was answered */
   #advance(client: ClientId, request: Request, budget: Budget): boolean {
     const { time, log, history, openReader } = this.needs
-    const { command, isBackward, start } = request
+    const { command, isBackward, start, knownGoneUpTo } = request
     const mayWait = time.nowMs < request.deadlineMs
     const isCursor = typeof (command.after ?? command.before) === 'string'
     // Each turn has its own reader, so that current ACLs and policies apply.
@@ -170,6 +172,7 @@ export class Pages implements SessionListener {
     const more = collect(request, reader, budget)
     // Record the removals so far in the cursor, so that the next page does not report them as new.
     request.hiddenUpTo = Math.max(request.hiddenUpTo, reader.hiddenUpTo(more === true && !isBackward))
+    request.hasNewlyHidden ||= !isBackward && reader.mayHideAfter(knownGoneUpTo)
     if (more === undefined) return false
     const end = more ? request.position : isBackward ? 0 : Infinity
     const [after, before] = isBackward ? [end, start] : [start, end]
@@ -179,8 +182,10 @@ export class Pages implements SessionListener {
       request.awaited = [after, before]
       return false
     }
-    request.hiddenUpTo = Math.max(request.hiddenUpTo, reader.goneUpTo)
-    const isStale = !isBackward && Math.min(request.newest!, request.hiddenUpTo) > request.knownGoneUpTo
+    const { goneUpTo } = reader
+    request.hiddenUpTo = Math.max(request.hiddenUpTo, goneUpTo)
+    const isStale =
+      !isBackward && request.newest! > knownGoneUpTo && (request.hasNewlyHidden || goneUpTo > knownGoneUpTo)
     this.#answer(client, request, more, isAhead ? 'catching-up' : (gap ?? (isStale ? 'removed' : undefined)))
     return true
   }

@@ -447,6 +447,11 @@ export class Reader {
     return looksAhead ? this.needs.history.hiddenUpTo(selection) : selection.highestFloor
   }
 
+  /** Whether `hiddenUpTo` may stand for a message after this timestamp, and not only for a limit that is later. */
+  mayHideAfter(after: Timestamp): boolean {
+    return this.needs.history.mayHideAfter(this.#current.selection, after)
+  }
+
   /**
    * Switches a backward reader in log order to read forwards over the same range. @param isShort the backward scan
    * found too few messages

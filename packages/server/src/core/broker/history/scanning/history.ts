@@ -153,6 +153,23 @@ export class History {
   }
 
   /**
+   * Whether a topic that the selection has looked up may have a hidden message after this timestamp. Purged messages
+   * leave no record, so one that is asked for by name always may.
+   */
+  mayHideAfter(selection: Selection, after: Timestamp): boolean {
+    const { storedHistory, logTopics } = this.needs
+    for (const topic of selection.hiddenBeyond(after)) {
+      if (topic === '' || selection.filters.includes(topic)) return true
+      const logged = logTopics.named(topic)
+      const newest = logged
+        ? logTopics.newestOf(logged)
+        : storedHistory.topics.all.get(topic)?.newestTimestamp
+      if ((newest ?? 0) > after) return true
+    }
+    return false
+  }
+
+  /**
    * The timestamp of the newest selected message from `since` on that is still stored, but hidden by the default age
    * limit, or 0 if there is none. If the search takes too long, returns an upper bound.
    */

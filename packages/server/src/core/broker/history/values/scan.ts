@@ -90,6 +90,11 @@ export class Selection {
     for (const floor of this.#floors.values()) if (floor < Infinity) highest = Math.max(highest, floor)
     return highest
   }
+
+  /** The topics that count for `highestFloor` and are hidden beyond this timestamp. */
+  *hiddenBeyond(timestamp: Timestamp): Generator<string> {
+    for (const [topic, floor] of this.#floors) if (floor > timestamp && floor < Infinity) yield topic
+  }
 }
 
 /** All bounds are exclusive. */
