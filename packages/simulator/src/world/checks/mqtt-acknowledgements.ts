@@ -6,7 +6,7 @@
  * - Every PINGRESP answers a PINGREQ.
  */
 import type { GoneBody } from '@jwp/protocol'
-import { isDisturbed } from '../faults/disturbances.js'
+import { isDisturbed, mayLackQuorum } from '../faults/disturbances.js'
 import type { Received } from '../processes/mqtt/inbound.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import { MqttExcuses } from './mqtt-excuses.js'
@@ -95,9 +95,11 @@ export class MqttAcknowledgements extends MqttExcuses {
     const mayCrash = faults.some(
       ({ atMs, kind }) => kind !== 'mqtt' && Math.abs(atMs - endedMs) < settledWithinMs,
     )
-    if (isClosed && !mayCrash && !isDisturbed(faults, sentMs, endedMs + settledWithinMs)) return undefined
+    const mayNotCommit = (fromMs: number, toMs: number): boolean =>
+      isDisturbed(faults, fromMs, toMs) || mayLackQuorum(this.world.plan, fromMs, toMs)
+    if (isClosed && !mayCrash && !mayNotCommit(sentMs, endedMs + settledWithinMs)) return undefined
     for (let fromMs = sentMs; fromMs + settledWithinMs <= endedMs; fromMs += 250)
-      if (!isDisturbed(faults, fromMs, fromMs + settledWithinMs)) return undefined
+      if (!mayNotCommit(fromMs, fromMs + settledWithinMs)) return undefined
     return 'its connection was lost before an acknowledgement could be logged'
   }
 

@@ -7,13 +7,20 @@ import { timestampAtUnixMs } from '@jwp/protocol'
 import type { LateDelivery, LateSubscription } from '../processes/late-subscriptions.js'
 import { isRoom, type RoomClient } from '../processes/room-client.js'
 import type { Fork, Position } from './forks.js'
-import type { ShadowLog } from './log-shadow.js'
+import { entryKey, type ShadowLog } from './log-shadow.js'
+import { jsonOf } from './read-bytes.js'
 import type { RoomRules } from './room-rules.js'
 import { StreamChecker } from './stream-checker.js'
 import { matchesTopic } from './topic-matching.js'
 
 type Entries = ShadowLog['entries']
 type Begun = LateSubscription & { readonly since: { readonly index: number } }
+
+/** The first line of a `retained` entry. */
+interface Restored {
+  readonly topic: string
+  readonly from?: { readonly publisher: string; readonly n: number }
+}
 
 export class PastDelivery extends StreamChecker {
   /** The number of replayed messages whose delivery was checked. */
@@ -175,11 +182,17 @@ export class PastDelivery extends StreamChecker {
     // A message logged before the replay finished may have replaced a retained value before the server read it.
     const last = new Map<string, number>()
     const replacedEarly = new Set<string>()
+    /** Values that a merge restored during the replay. They are never delivered live, so they come as retained. */
+    const restored = new Set<string>()
     let haveRulesChanged = false
-    for (const [k, { topic, retain, kind }] of entries.entries()) {
+    for (const [k, { topic, retain, kind, body }] of entries.entries()) {
       const index = k + 1
       if (index > Math.max(begunBefore, since.index)) break
       if (index > since.index && (kind === 'access' || kind === 'rule')) haveRulesChanged = true
+      if (index > since.index && kind === 'retained') {
+        const { topic, from } = jsonOf(body.subarray(0, body.indexOf(0x0a))) as Restored
+        if (from !== undefined && isSubscribedTo(late, topic)) restored.add(entryKey(from.publisher, from.n))
+      }
       if (retain === undefined || !isRoom(topic) || !isSubscribedTo(late, topic!)) continue
       if (index > since.index) replacedEarly.add(topic!)
       else if (retain === 'clear') last.delete(topic!)
@@ -188,7 +201,7 @@ export class PastDelivery extends StreamChecker {
     const had = new Map(got.filter(({ gaps }) => gaps === 0).map(({ key, past }) => [key, past]))
     const due = new Set([...last.values()].map((index) => entries[index - 1]!.key))
     for (const { key, past, gaps } of got)
-      if (past === 'retained' && gaps === 0 && !due.has(key) && late.asked === 1)
+      if (past === 'retained' && gaps === 0 && !due.has(key) && !restored.has(key) && late.asked === 1)
         this.accuse('a retained message is the last of its topic', `${name} has got ${key}`)
     if (haveRulesChanged) return
     for (const [topic, index] of last) {

@@ -1,4 +1,5 @@
 /** What the fault plan alone says about a period of a run. Times count from the start of the run. */
+import type { WorldPlan } from '../plan/world-plan.js'
 import type { Fault } from './fault.js'
 import { partitionOf } from './partitions.js'
 
@@ -23,6 +24,13 @@ export function isDisturbed(faults: readonly Fault[], fromMs: number, toMs: numb
     const endMs = partitionOf(fault, new Set())?.toMs ?? fault.atMs + ('forMs' in fault ? fault.forMs : 0)
     return endMs + aftermathMs >= fromMs
   })
+}
+
+/** Whether a strict cluster that needs every server for a commit may be without one at any time in this period. */
+export function mayLackQuorum(plan: WorldPlan, fromMs: number, toMs: number): boolean {
+  const { minInSync = 0, servers, faults, harmMs } = plan
+  if (minInSync < servers.length || harmMs + aftermathMs < fromMs) return false
+  return faults.some(({ kind, atMs }) => kind === 'crash' && atMs <= toMs)
 }
 
 function mayAffect(fault: Fault, link: Link): boolean {
