@@ -12,6 +12,7 @@ import { Outbox } from './outbox.js'
 import { ProgramOrder } from './program-order.js'
 import { Requests, type Done } from './requests.js'
 import type { Settings } from './settings.js'
+import { SilentNodes } from './silent-nodes.js'
 import { Writer } from './writer.js'
 
 export interface Receiver {
@@ -42,7 +43,10 @@ export class Link {
   readonly losses: Losses
   readonly merges = new Merges()
   readonly report: Settings['report']
-  readonly requests = new Requests((only) => (only === undefined ? this.nodes.all : this.nodes.reachable))
+  readonly requests = new Requests(
+    (only) => (only === undefined ? this.nodes.all : this.nodes.reachable),
+    (nodes) => this.#suspect(nodes),
+  )
   /** The receivers of clients' acknowledgements, by request. */
   readonly acks = new Map<string, (node: string, value: unknown) => void>()
   /** By the topic of their namespace. */
@@ -57,6 +61,7 @@ export class Link {
   readonly #echoes = new Map<string, (entry: Entry) => void>()
   readonly #subscription: Subscription
   readonly #lostNodes: LostNodes
+  readonly #silentNodes: SilentNodes
   #closing: Promise<void> | undefined
 
   constructor(
@@ -83,11 +88,21 @@ export class Link {
       report('a server is cut off, or lost with its JWP server; requests leave it out until it returns')
       this.#checkRequests()
     })
+    // This topic belongs to no namespace, so every release answers at once, without the application.
+    const probe: Command = { kind: 'fetch', to: { rooms: [], except: [] } }
+    this.#silentNodes = new SilentNodes(
+      () => this.echo(`${prefix}/events/~`, probe),
+      () => {
+        report('a server does not answer; requests leave it out until it returns')
+        this.#checkRequests()
+      },
+    )
     this.nodes = new Nodes(
       connection,
       `${prefix}/nodes`,
       this.node,
       this.#lostNodes,
+      this.#silentNodes,
       this.#checkRequests,
       (error) => {
         if (this.isOpen) report(`cannot join ${prefix}/#`, this.outbox.failure ?? error)
@@ -175,6 +190,12 @@ export class Link {
     for (const request of this.requests.open.values()) request.end(error)
   }
 
+  /** `LostNodes` has a timeout of its own for those that have left the room. */
+  #suspect(nodes: readonly string[]): void {
+    const { reachable } = this.nodes
+    this.#silentNodes.suspect(nodes.filter((node) => node !== this.node && reachable.has(node)))
+  }
+
   #announce(kind: 'hello' | 'bye'): void {
     this.outbox.publish(`${this.settings.prefix}/events`, { kind }).catch(() => undefined)
   }
@@ -243,6 +264,7 @@ export class Link {
 
   #apply(entry: Entry): void {
     const { raw, message } = entry
+    if (message !== undefined) this.#silentNodes.forget(message.node)
     if (message?.kind === 'answer' || message?.kind === 'ack') return this.#answered(message)
     if (message?.kind === 'hello') this.requests.started(message.node)
     if (message?.kind === 'bye') {

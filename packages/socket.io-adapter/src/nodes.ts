@@ -1,6 +1,7 @@
 /** Tracks the running Socket.IO servers (nodes), which all join one JWP presence room. */
 import type { Connection, Room } from '@jwp/client'
 import type { LostNodes } from './lost-nodes.js'
+import type { SilentNodes } from './silent-nodes.js'
 
 type State = { nodes: string[] }
 
@@ -27,6 +28,7 @@ export class Nodes {
     topic: string,
     private readonly self: string,
     private readonly lost: LostNodes,
+    private readonly silent: Pick<SilentNodes, 'forget' | 'has'>,
     private readonly onChange: () => void,
     private readonly onFailed: (error: unknown) => void,
   ) {
@@ -48,7 +50,8 @@ export class Nodes {
 
   get reachable(): Set<string> {
     const members = [...this.#room.members.values()]
-    return new Set([this.self, ...this.#local, ...members.flatMap(({ state }) => state?.nodes ?? [])])
+    const others = members.flatMap(({ state }) => state?.nodes ?? []).filter((node) => !this.silent.has(node))
+    return new Set([this.self, ...this.#local, ...others])
   }
 
   async leave(): Promise<void> {
@@ -79,12 +82,13 @@ export class Nodes {
   }
 
   readonly #onLeave = (id: string, { state }: { state: State }): void => {
-    if (id === this.#room.id) this.#join(false)
-    else
-      this.lost.left(
-        id,
-        (state?.nodes ?? []).filter((node) => !this.reachable.has(node)),
-      )
+    if (id === this.#room.id) return this.#join(false)
+    const nodes = state?.nodes ?? []
+    this.lost.left(
+      id,
+      nodes.filter((node) => !this.reachable.has(node) && !this.silent.has(node)),
+    )
+    for (const node of nodes) this.silent.forget(node)
   }
 
   readonly #onJoin = (_id: string, { state }: { state: State }): void => {

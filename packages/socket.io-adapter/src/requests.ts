@@ -1,5 +1,6 @@
 /** Requests that every node answers once. A node that leaves is no longer awaited. */
 import { randomUUID } from 'node:crypto'
+import { probeEveryMs } from './silent-nodes.js'
 
 interface Request {
   readonly answers: Map<string, unknown[]>
@@ -17,19 +18,27 @@ export type Done = (error: Error | null, answers: ReadonlyMap<string, unknown[]>
 export class Requests {
   readonly open = new Map<string, Request>()
 
-  constructor(private readonly nodes: (only?: string) => Set<string>) {}
+  /** @param onSlow is told repeatedly which nodes a request still awaits */
+  constructor(
+    private readonly nodes: (only?: string) => Set<string>,
+    private readonly onSlow: (nodes: readonly string[]) => void,
+  ) {}
 
   /** @param publish resolves once this node has applied the request. @returns the request's id */
   ask(publish: (id: string) => Promise<unknown>, timeoutMs: number, done: Done, only?: string): string {
     const id = randomUUID()
+    const reportSlow = (): void => request.expected && this.onSlow(this.#missing(request))
+    const slowTimer = setInterval(reportSlow, probeEveryMs)
     const timer = setTimeout(() => {
-      request.end(new Error(`timeout reached: missing ${this.#missing(request)} responses`))
+      reportSlow()
+      request.end(new Error(`timeout reached: missing ${this.#missing(request).length} responses`))
     }, timeoutMs)
     const request: Request = {
       answers: new Map(),
       only,
       end: (error) => {
         clearTimeout(timer)
+        clearInterval(slowTimer)
         if (this.open.delete(id)) process.nextTick(done, error, request.answers)
       },
     }
@@ -59,13 +68,13 @@ export class Requests {
   }
 
   check(request: Request): void {
-    if (request.expected !== undefined && this.#missing(request) === 0) request.end(null)
+    if (request.expected !== undefined && this.#missing(request).length === 0) request.end(null)
   }
 
-  #missing({ expected, answers, latecomers, only }: Request): number {
+  #missing({ expected, answers, latecomers, only }: Request): string[] {
     const nodes = this.nodes(only)
     return (expected ?? [...nodes]).filter(
       (node) => nodes.has(node) && !answers.has(node) && !latecomers?.has(node) && node === (only ?? node),
-    ).length
+    )
   }
 }
