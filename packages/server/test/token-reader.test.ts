@@ -62,8 +62,14 @@ test('invalid tokens are refused with a reason', async (t) => {
   const said = `${part({ alg: 'HS256' })}.${part({ sub: 'ann', exp: nowMs, ...right })}`
   const shared = `${said}.${createHmac('sha256', pem).update(said).digest('base64url')}`
   t.is(await whyNot(tokenOf(right)), 'it is good')
-  for (const token of ['', 'abc', unsigned, shared, tokenOf(right, theirs.privateKey)])
+  for (const token of ['', 'abc', tokenOf(right, theirs.privateKey)])
     t.is(await whyNot(token), 'the token is not good: it is not signed with a trusted key')
+  t.regex(
+    await whyNot(shared),
+    /^the token is not good: its algorithm HS256 is not supported: sign it with a/,
+  )
+  t.regex(await whyNot(unsigned), /its algorithm none is not supported/)
+  t.regex(await whyNot(`${part({ alg: '\u001b[2J' })}.e30.`), /its algorithm is not supported/)
   t.regex(await whyNot(tokenOf({ ...right, exp: nowMs / 1_000 - 60 })), /it has expired/)
   t.regex(await whyNot(tokenOf({ ...right, iss: 'them' })), /its iss claim is missing or does not match/)
   t.regex(await whyNot(tokenOf({ iss: 'us' })), /its aud claim is missing/)

@@ -13,7 +13,9 @@ export interface TokenSettings {
 }
 
 /** Only asymmetric algorithms: a shared secret would let every server issue tokens. */
-const algorithms = ['RS', 'PS', 'ES'].flatMap((kind) => [256, 384, 512].map((bits) => `${kind}${bits}`))
+const algorithms = ['RS', 'PS', 'ES']
+  .flatMap((kind) => [256, 384, 512].map((bits) => `${kind}${bits}`))
+  .concat('EdDSA', 'Ed25519')
 /** The issuer's clock may be ahead by this much: a fresh token must work at once. */
 const notBeforeSkewSeconds = 60
 /** A token is accepted for this long after `exp`. */
@@ -34,9 +36,12 @@ export class TokenReader {
   /** Rejects when the issuer's keys are unavailable: the token may be valid. */
   async read(token: string, unixMs: number): Promise<AccountAnswer> {
     const { keys } = this.settings
+    const algorithm = this.#algorithmOf(token)
+    if (algorithm !== undefined && !algorithms.includes(algorithm))
+      return rejection(whyUnsupported(algorithm))
     const known = await keys.current()
     let answer = await this.#readWith(known, token, unixMs)
-    if (answer === undefined && this.#isSigned(token)) {
+    if (answer === undefined && algorithm !== undefined) {
       const reloaded = known === undefined ? known : await keys.reload()
       if (reloaded !== known) answer = await this.#readWith(reloaded, token, unixMs)
       if (answer === undefined && keys.isFailing) throw new Error('the keys for tokens cannot be loaded')
@@ -44,11 +49,12 @@ export class TokenReader {
     return answer ?? rejection('it is not signed with a trusted key')
   }
 
-  #isSigned(token: string): boolean {
+  #algorithmOf(token: string): string | undefined {
     try {
-      return typeof this.#jose.decodeProtectedHeader(token).alg === 'string'
+      const { alg } = this.#jose.decodeProtectedHeader(token)
+      return typeof alg === 'string' ? alg : undefined
     } catch {
-      return false
+      return undefined
     }
   }
 
@@ -62,7 +68,7 @@ export class TokenReader {
     for (const finder of keys === undefined ? [] : this.#findersOf(keys)) {
       try {
         const { payload } = await this.#jose.jwtVerify(token, finder, {
-          algorithms: [...algorithms, 'EdDSA', 'Ed25519'],
+          algorithms,
           // A token without an expiry could never be revoked.
           requiredClaims: ['exp', nameClaim],
           clockTolerance: notBeforeSkewSeconds,
@@ -110,6 +116,11 @@ const rejection = (why: string): AccountAnswer => ({
   info: `the token is not good: ${why}`,
   code: 'bad-token',
 })
+
+function whyUnsupported(algorithm: string): string {
+  const name = /^[\w-]{1,16}$/.test(algorithm) ? ` ${algorithm}` : ''
+  return `its algorithm${name} is not supported: sign it with a private key (RS256, ES256 or EdDSA), or replace --auth-jwt-key with --auth-url`
+}
 
 interface TokenError extends Error {
   readonly code?: string
