@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
+import { visibleText } from '@jwp/protocol'
 import { hostWithoutPort } from './http-access.js'
 
 export interface WebAccessOptions {
@@ -11,11 +12,14 @@ export interface WebAccessOptions {
   readonly ownHosts: () => readonly (string | undefined)[]
   /** Further accepted host names (`--allow-host`). */
   readonly allowedHosts: readonly string[]
-  /** Further accepted origins, such as `https://chat.example`, or `*` for all (`--allow-origin`). */
+  /** Further accepted origins, such as `https://chat.example`, `https://*.chat.example` or `*` (`--allow-origin`). */
   readonly allowedOrigins: readonly string[]
   /** The `host:port` of the cluster's other known servers, whose pages may fail over to this one. */
   readonly otherServers: () => readonly string[]
 }
+
+const maxShownLength = 200
+const maxLabels = 32
 
 /** A human-readable reason to refuse the request, or undefined if it is allowed. */
 export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptions): string | undefined {
@@ -28,14 +32,24 @@ export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptio
   const isOwn = from !== undefined && from === hostAndPortOf(`http://${host}`, origin)
   if (isOwn || (from !== undefined && options.otherServers().some((server) => isSame(server, origin, from))))
     return undefined
-  return 'origin not allowed: add it with --allow-origin'
+  return `origin not allowed: add it with --allow-origin ${visibleText(origin.slice(0, maxShownLength))}`
 }
 
 /** Browsers send an origin in lower case and Punycode, and without the default port. */
 function isOrigin(allowed: string, origin: string): boolean {
+  if (allowed.includes('://*.')) return isSubdomain(allowed, origin)
   if (allowed === '*' || allowed.replace(/\/$/, '').toLowerCase() === origin.toLowerCase()) return true
   // `URL` gives every custom scheme the origin `null`, which is also that of any site's sandboxed frames.
   return origin !== 'null' && URL.canParse(allowed) && new URL(allowed).origin === origin
+}
+
+/** The wildcard stands for one or more whole labels. The scheme and port must be the same. */
+function isSubdomain(pattern: string, origin: string): boolean {
+  const [, scheme, host] = /^([^:]+:\/\/)([\w.-]+(?::\d+)?)$/.exec(origin) ?? []
+  const labels = host?.split('.') ?? []
+  const parent = pattern.replace('://*.', '://')
+  if (parent.includes('*') || labels.includes('') || labels.length > maxLabels) return false
+  return labels.some((_, k) => k > 0 && isOrigin(parent, scheme! + labels.slice(k).join('.')))
 }
 
 function isAllowedHost(host: string, { ownHosts, allowedHosts }: WebAccessOptions): boolean {

@@ -104,6 +104,12 @@ export class HttpServer {
     const whyNotNamed = whyNotAmong((origin) => origin !== '*')
     const onRefused = ({ socket }: IncomingMessage, refusal: Refusal): void =>
       server.refusals.add({ kind: 'login', protocol: 'http', address: hostOf(socket), ...refusal })
+    // A browser hides the response from the page, so only the log can tell its developer why.
+    const whyNoPage: typeof whyNot = (request) => {
+      const info = whyNot(request)
+      if (info !== undefined) onRefused(request, { code: 'forbidden', info })
+      return info
+    }
     // Count a refusal as a failed login only if the request had a token, since the dashboard always tries without one
     // first.
     const noteRefusal = (request: IncomingMessage, info: string | undefined): string | undefined => {
@@ -116,8 +122,8 @@ export class HttpServer {
       noteRefusal(request, whyNoAccess(request, access()))
     const http = new HttpRouter([
       ...statusRoutes(server.core, () => this.metrics(), whyNoStatus),
-      ...pageRoutes(options, whyNot),
-      ...siteRoutes(options.site, whyNot, options.page === undefined),
+      ...pageRoutes(options, whyNoPage),
+      ...siteRoutes(options.site, whyNoPage, options.page === undefined),
     ])
     const watchApi = new WatchApi({
       watch: this.#watch,
@@ -135,7 +141,7 @@ export class HttpServer {
       feeds: this.#openFeeds,
       onRefused,
       bodyBytes: bufferLimitsOf(options).requestBodies,
-      whyNot,
+      whyNot: whyNoPage,
       isNamedOrigin: (request) => whyNotNamed(request) === undefined,
       whyFull: (request, response, isStream) => server.port().admitAsClient(request, response, isStream),
       maxRate: () => this.#maxRate,

@@ -458,7 +458,7 @@ export const sharedServerOptions = defineOptions({
     kind: listOf(origin),
     otherwise: 'pages served by this cluster',
     group: groups.clients,
-    help: "Browser origins allowed to connect, such as https://chat.example or capacitor://localhost; '*' allows all",
+    help: "Browser origins allowed to connect, such as https://chat.example, 'https://*.chat.example' or capacitor://localhost; '*' allows all",
   },
   page: {
     flag: 'page',
