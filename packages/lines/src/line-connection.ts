@@ -70,6 +70,7 @@ const smallChunkBytes = 1_024
 const lineFeed = 0x0a
 /** An empty list shared by all connections. */
 const none: readonly Buffer[] = []
+const noBytes = Buffer.alloc(0)
 
 export class LineConnection implements TurnReader {
   /**
@@ -227,13 +228,21 @@ export class LineConnection implements TurnReader {
     return (this.#splitter.partialBytes ?? 0) + (this.#framing?.partialBytes ?? 0)
   }
 
-  /** Writes encoded, newline-terminated lines. The buffer is not copied, so do not change it afterwards. */
-  write(lines: Uint8Array): void {
+  /** @internal The memory of an inflated message whose lines wait to be handled. */
+  get inflatedBytes(): number {
+    return this.#waiting.length + this.#chunks.length > 0 ? (this.#framing?.inflatedBytes ?? 0) : 0
+  }
+
+  /**
+   * Writes encoded, newline-terminated lines. The buffer is not copied, so do not change it afterwards.
+   * @param isCompressible the framing may compress the lines. They must hold no credential
+   */
+  write(lines: Uint8Array, isCompressible = false): void {
     if (this.#closed) return
     if (lines.length > sliceBytes && this.#takesSlices)
       this.#sliced ??= new SlicedOutput(this.#socket, this.#framing)
     if (this.#sliced !== undefined) this.#sliced.write(lines)
-    else this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines))
+    else this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines, isCompressible))
     const { unsentBytes } = this
     if (unsentBytes > maxUnsentMarks * this.#highWaterBytes) this.#isChoked = true
     if (this.#blocked || unsentBytes <= this.#highWaterBytes) return
@@ -340,6 +349,7 @@ export class LineConnection implements TurnReader {
     const bytes = chunk.length > framedStepBytes ? Buffer.from(chunk.subarray(0, framedStepBytes)) : chunk
     const text = framing.unwrap(bytes)
     if (text !== undefined) this.#chunks.push(text)
+    if (framing.hasMore === true) this.#framed.unshift(noBytes)
     if (!framing.hasEnded || this.#hasEnded) return
     this.#hasEnded = true
     this.#framed = []

@@ -1,4 +1,7 @@
 /** WebSocket clients behave like TCP clients. */
+import { readFileSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import { WebSocket } from 'ws'
@@ -149,4 +152,61 @@ test('a page served by one server may open a WebSocket to another server of the 
   await eventually('it is missed', () => root.status().children.length === 0 || undefined)
   const again = new WebSocketClient(t, `ws://localhost:${root.port}`, headers)
   t.is((await again.ask(login))['command'], 'LOGIN_SUCCESS')
+})
+
+test('history pages and missed messages are compressed, but neither live fan-out nor a login', async (t) => {
+  const { port } = await serve(t)
+  const [writer, reader] = [1, 2].map(() => new WebSocketClient(t, `ws://localhost:${port}`)) as [
+    WebSocketClient,
+    WebSocketClient,
+  ]
+  let wireBytes = 0
+  reader.socket.once('upgrade', ({ socket }) => {
+    reader.socket.once('open', () => socket.on('data', ({ length }: Buffer) => (wireBytes += length)))
+  })
+  /** The bytes on the wire per byte of the next lines. */
+  const ratioOf = async (count: number): Promise<number> => {
+    await eventually('the lines come', () => reader.lines.length >= count)
+    const ratio = wireBytes / JSON.stringify(reader.lines.splice(0)).length
+    wireBytes = 0
+    return ratio
+  }
+  const greeting = { ...login, features: ['ack', 'resume', 'history', 'topics'] }
+  await writer.ask(greeting)
+  await reader.opened()
+  reader.socket.send(JSON.stringify(greeting))
+  const { session, publisher, lineage } = await eventually('it is logged in', () => reader.lines[0])
+  t.true((await ratioOf(1)) > 0.9)
+  const activity = { text: 'x'.repeat(5_000) }
+  writer.socket.send(JSON.stringify({ command: 'ACTIVITY_MESSAGE', id: 1, activity }))
+  await eventually('the message comes', () => reader.lines.some((line) => 'activity' in line))
+  t.true((await ratioOf(1)) > 0.9)
+  reader.socket.send(JSON.stringify({ command: 'HISTORY', id: 1, filters: [], broadcasts: true }))
+  t.true((await ratioOf(2)) < 0.2)
+
+  const resumed = new WebSocketClient(t, `ws://localhost:${port}`)
+  const stream = new Promise<Socket>((resolve) =>
+    resumed.socket.once('upgrade', ({ socket }) => resolve(socket)),
+  )
+  await resumed.ask({ ...greeting, resume: { session, publisher, lineage } })
+  await eventually('the missed message comes', () => resumed.lines.some((line) => 'activity' in line))
+  t.true((await stream).bytesRead < 2_000)
+})
+
+test('the client library is served with gzip to those who accept it', async (t) => {
+  const clientLibrary = fileURLToPath(import.meta.url)
+  const { port } = await serve(t, { clientLibrary })
+  for (const [accepted, encoding] of [
+    ['gzip, deflate, br', 'gzip'],
+    ['br;q=1.0, GZIP;q=0.5', 'gzip'],
+    ['gzip;q=0', null],
+    ['identity', null],
+  ] as const) {
+    const answer = await fetch(`http://localhost:${port}/client.js`, {
+      headers: { 'accept-encoding': accepted },
+    })
+    t.is(answer.headers.get('content-encoding'), encoding, accepted)
+    t.is(answer.headers.get('vary'), 'origin, accept-encoding')
+    t.is(await answer.text(), readFileSync(clientLibrary, 'utf8'))
+  }
 })

@@ -7,6 +7,8 @@ export interface HttpAnswer {
   /** Default: 200. */
   readonly code?: number
   readonly text: string
+  /** The same text, for clients that accept gzip. */
+  readonly gzipped?: Uint8Array
   /** Default: plain text in UTF-8. */
   readonly contentType?: string
   /** Additional response headers. */
@@ -78,11 +80,19 @@ export class HttpRouter {
 
 function send(
   response: ServerResponse,
-  { code = 200, text, contentType = 'text/plain; charset=utf-8', headers }: HttpAnswer,
+  { code = 200, text, gzipped, contentType = 'text/plain; charset=utf-8', headers }: HttpAnswer,
 ): void {
+  const isGzipped = gzipped !== undefined && acceptsGzip(response.req)
+  if (gzipped !== undefined) response.appendHeader('vary', 'accept-encoding')
+  if (isGzipped) response.setHeader('content-encoding', 'gzip')
   response.writeHead(code, { 'content-type': contentType, ...headers })
-  response.end(text)
+  response.end(isGzipped ? gzipped : text)
 }
+
+const acceptsGzip = ({ headers }: IncomingMessage): boolean =>
+  String(headers['accept-encoding'])
+    .split(',')
+    .some((coding) => /^\s*gzip\s*(?:$|;\s*q=(?![0.]+\s*$))/i.test(coding))
 
 /** A JSON response. Control characters are escaped, since curl may print it to a terminal. */
 export const jsonAnswer = (value: object): HttpAnswer => ({

@@ -35,6 +35,7 @@ import { ProtocolDetection } from './protocol-detection.js'
 import type { PublicIdentity } from './public-certificate.js'
 import { ignoreError, refuseSocket } from './refuse-socket.js'
 import type { HandshakeLimits } from './tls-handshakes.js'
+import { DeflateAllowance, offersDeflate } from './web-socket-deflate.js'
 import { SharedTextFrame } from './web-socket-frame.js'
 import { WebSocketFraming } from './web-socket-framing.js'
 import {
@@ -159,6 +160,7 @@ export class SharedPort {
   readonly #textFrame = new SharedTextFrame()
   readonly #splitTextFrame = new SharedTextFrame('split-text')
   readonly #binaryFrame = new SharedTextFrame('binary')
+  readonly #deflateAllowance = new DeflateAllowance()
 
   private constructor(options: SharedPortOptions, handlers: SharedPortHandlers) {
     this.#options = options
@@ -411,7 +413,8 @@ export class SharedPort {
     if (socket.destroyed) return
     const mqtt = this.#handlers.onMqtt && mqttSubprotocolOf(request)
     const split = splitSubprotocolOf(request)
-    const answer = answerHandshake(request, mqtt ?? split)
+    const compresses = mqtt === undefined && offersDeflate(request)
+    const answer = answerHandshake(request, mqtt ?? split, compresses)
     const info = typeof answer === 'string' ? this.#handlers.whyNoWebSocket?.(request) : undefined
     const refusal =
       typeof answer !== 'string'
@@ -430,6 +433,7 @@ export class SharedPort {
             socket,
             split === undefined ? this.#textFrame : this.#splitTextFrame,
             this.#options.maxLineBytes,
+            compresses ? this.#deflateAllowance : undefined,
           )
         : new WebSocketFraming(socket, this.#binaryFrame, maxMqttMessageBytes)
     this.#takeClient(

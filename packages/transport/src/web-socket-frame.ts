@@ -1,4 +1,5 @@
 /** Frames of a WebSocket as a server sends them (RFC 6455): whole messages, without a mask. */
+import { deflate, type DeflateAllowance } from './web-socket-deflate.js'
 
 export const opcodes = { text: 0x1, binary: 0x2, close: 0x8, ping: 0x9, pong: 0xa } as const
 
@@ -7,6 +8,9 @@ export const opcodes = { text: 0x1, binary: 0x2, close: 0x8, ping: 0x9, pong: 0x
  * and proxies hide from the server which clients are behind, so all get short messages. This takes 0.2 s at 40 kB/s.
  */
 const shortMessageBytes = 8_192
+/** Typical lines of this length compress into a short message. */
+const deflatedAtOnceBytes = 65_536
+const compressedBit = 0x40
 const lineFeed = 0x0a
 
 type Opcode = keyof typeof opcodes
@@ -40,23 +44,50 @@ function framesOf(what: Opcode, payloads: readonly Uint8Array[]): Buffer {
   return frames
 }
 
-/** Splits between lines. A line that is too long is a message by itself, or is split between characters if allowed. */
+/** Ends between lines. A line that is too long is a message by itself, or is split between characters if allowed. */
+function firstMessageOf(lines: Uint8Array, maxBytes: number, maySplitLines: boolean): Uint8Array {
+  if (lines.length <= maxBytes) return lines
+  const bytes = Buffer.from(lines.buffer, lines.byteOffset, lines.length)
+  let end = bytes.lastIndexOf(lineFeed, maxBytes - 1) + 1
+  if (end === 0 && !maySplitLines) end = bytes.indexOf(lineFeed) + 1 || bytes.length
+  else if (end === 0) {
+    end = maxBytes
+    // A character has at most three continuation bytes.
+    while (end > maxBytes - 3 && (bytes[end]! & 0xc0) === 0x80) end--
+  }
+  return bytes.subarray(0, end)
+}
+
 function shortMessagesOf(lines: Uint8Array, maySplitLines: boolean): Uint8Array[] {
   const messages: Uint8Array[] = []
-  let rest = Buffer.from(lines.buffer, lines.byteOffset, lines.length)
-  while (rest.length > shortMessageBytes) {
-    let end = rest.lastIndexOf(lineFeed, shortMessageBytes - 1) + 1
-    if (end === 0 && !maySplitLines) end = rest.indexOf(lineFeed) + 1 || rest.length
-    else if (end === 0) {
-      end = shortMessageBytes
-      // A character has at most three continuation bytes.
-      while (end > shortMessageBytes - 3 && (rest[end]! & 0xc0) === 0x80) end--
-    }
-    messages.push(rest.subarray(0, end))
-    rest = rest.subarray(end)
-  }
-  if (rest.length > 0) messages.push(rest)
+  for (let at = 0; at < lines.length; at += messages.at(-1)!.length)
+    messages.push(firstMessageOf(lines.subarray(at), shortMessageBytes, maySplitLines))
   return messages
+}
+
+/** Messages that are short once they are compressed. What exceeds the allowance is sent as it is. */
+export function compressedFramesOf(
+  lines: Uint8Array,
+  maySplitLines: boolean,
+  allowance: Pick<DeflateAllowance, 'take'>,
+): Buffer {
+  const frames: Buffer[] = []
+  let [rest, maxBytes] = [lines, deflatedAtOnceBytes]
+  while (rest.length > 0) {
+    const message = firstMessageOf(rest, maxBytes, maySplitLines)
+    if (!allowance.take(message.length)) break
+    const packed = deflate(message)
+    if (packed.length > shortMessageBytes && maxBytes > shortMessageBytes && message.length <= maxBytes) {
+      const fitting = Math.floor((0.9 * message.length * shortMessageBytes) / packed.length)
+      maxBytes = Math.max(shortMessageBytes, fitting)
+      continue
+    }
+    const frame = frameOf('text', packed)
+    frame[0]! |= compressedBit
+    frames.push(frame)
+    rest = rest.subarray(message.length)
+  }
+  return Buffer.concat([...frames, framesOf('text', shortMessagesOf(rest, maySplitLines))])
 }
 
 /** Caches the last WebSocket frames for one event-loop turn, so that lines sent to many clients are framed once. */

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from './refuse-socket.js'
+import { deflateHeader } from './web-socket-deflate.js'
 
 /** The WebSocket subprotocol for JSON lines (docs/reference/client-protocol.md). */
 export const subprotocol = 'jwp.v1'
@@ -35,7 +36,11 @@ export const splitSubprotocolOf = (request: IncomingMessage): string | undefined
   offeredBy(request)?.find((name) => name === splitSubprotocol)
 
 /** The 101 response's headers, or the reason to refuse the upgrade. */
-export function answerHandshake(request: IncomingMessage, chosen = subprotocol): string | HttpRefusal {
+export function answerHandshake(
+  request: IncomingMessage,
+  chosen = subprotocol,
+  compresses = false,
+): string | HttpRefusal {
   const { headers, url = '/' } = request
   const path = url.split('?', 1)[0]
   const key = headers['sec-websocket-key'] ?? ''
@@ -57,6 +62,7 @@ export function answerHandshake(request: IncomingMessage, chosen = subprotocol):
       .update(key + standardSuffix)
       .digest('base64')}`,
     ...(offered === undefined ? [] : [`Sec-WebSocket-Protocol: ${chosen}`]),
+    ...(compresses ? [deflateHeader] : []),
     '\r\n',
   ].join('\r\n')
 }

@@ -4,6 +4,7 @@
  */
 import type { Writable } from 'node:stream'
 import * as ws from 'ws'
+import { deflateExtension } from './web-socket-deflate.js'
 
 /** Limits buffered chunks, so that a message sent byte by byte cannot cost a buffer object per byte. */
 const maxChunks = 4_096
@@ -15,8 +16,13 @@ const maxFragmentCount = 256
 /** The header and mask of a client's control frame. */
 const controlHeadBytes = 6
 
+interface Extension {
+  decompress(fragment: Buffer, isLast: boolean, done: (error: null, fragment: Buffer) => void): void
+}
+
 interface ReceiverOptions {
   readonly isServer: true
+  readonly extensions: Readonly<Record<string, Extension>>
   readonly maxPayload: number
   readonly maxBufferedChunks: number
   readonly maxFragments: number
@@ -29,7 +35,8 @@ interface Library {
 }
 
 export interface ReceiverHandlers {
-  onMessage(data: Buffer, isBinary: boolean): void
+  /** @param isCompressed the data has yet to be inflated */
+  onMessage(data: Buffer, isBinary: boolean, isCompressed: boolean): void
   onPing(data: Buffer): void
   /** The peer has sent a close frame. */
   onEnd(): void
@@ -44,9 +51,20 @@ export interface Receiver {
   readonly partialBytes: number
 }
 
-export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers): Receiver {
+export function makeReceiver(
+  maxMessageBytes: number,
+  handlers: ReceiverHandlers,
+  takesCompressed = false,
+): Receiver {
+  let isCompressed = false
+  // The library's own extension is asynchronous, and keeps a zlib stream for each connection.
+  const decompress: Extension['decompress'] = (fragment, _isLast, done) => {
+    isCompressed = true
+    done(null, fragment)
+  }
   const receiver = new (ws as unknown as Library).Receiver({
     isServer: true,
+    extensions: takesCompressed ? { [deflateExtension]: { decompress } } : {},
     maxPayload: maxMessageBytes,
     maxBufferedChunks: Math.max(maxChunks, Math.floor(maxMessageBytes / bytesPerChunk)),
     maxFragments: maxFragmentCount,
@@ -58,7 +76,8 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
   }
   receiver.on('message', (data: Buffer, isBinary: boolean) => {
     partialBytes = 0
-    handlers.onMessage(data, isBinary)
+    handlers.onMessage(data, isBinary, isCompressed)
+    isCompressed = false
   })
   receiver.on('ping', (data: Buffer) => {
     discount(data)

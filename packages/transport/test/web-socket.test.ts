@@ -33,7 +33,6 @@ test('a frame may carry one line or several, with or without a final newline', a
   const { port } = await webPort(t)
   const [socket, messages] = await open(t, `ws://${localhost}:${port}/`)
   t.is(socket.protocol, 'jwp.v1')
-  t.is(socket.extensions, '', 'nothing is deflated')
   socket.send('1')
   socket.send('2\n3\r\n4')
   socket.send('')

@@ -98,11 +98,11 @@ export class BufferWatch {
         this.#watched.delete(client)
         continue
       }
-      const { unsentBytes, readBytes = 0 } = connection
+      const { unsentBytes, readBytes = 0, inflatedBytes = 0 } = connection
       const input = Math.min(maxInputBytesOf(connection), readBytes - (this.#handled.get(connection) ?? 0))
       let queued = this.#queued.get(connection) ?? 0
       for (const buffer of this.#shared.get(connection) ?? []) queued += buffer.length / sharers.get(buffer)!
-      const bytes = input + Math.min(unsentBytes, queued)
+      const bytes = input + inflatedBytes + Math.min(unsentBytes, queued)
       if (bytes > 0) buffers.push([client, bytes])
       // Keep watching a paused socket, since its read buffer can fill without any event.
       else if (connection.isReading !== false) this.#watched.delete(client)

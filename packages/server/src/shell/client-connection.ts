@@ -20,7 +20,9 @@ export type ClientConnection = Source & ClientTransport
 
 export type ClientTransport = {
   writeCommand(command: ServerCommand): void
-} & Partial<Pick<LineConnection, 'readBytes' | 'partialBytes' | 'isReading' | 'onRead' | 'destroy'>> &
+} & Partial<
+  Pick<LineConnection, 'readBytes' | 'partialBytes' | 'inflatedBytes' | 'isReading' | 'onRead' | 'destroy'>
+> &
   Pick<
     LineConnection,
     | 'onEnded'

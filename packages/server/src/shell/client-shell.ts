@@ -14,6 +14,8 @@ import { WriteBuffer } from './write-buffer.js'
 import { WriteShare } from './write-share.js'
 
 const tokenBytes = 16
+/** Less than this takes about one packet anyway. */
+const leastCompressedBytes = 2_048
 
 export class ClientShell {
   readonly #connections = new Map<ClientId, ClientConnection>()
@@ -177,7 +179,8 @@ export class ClientShell {
         lines ??= this.#buffer.join(encodeJsonLines(events, nodePlatform))
         if (unsentBytes > 0) lines = this.#buffer.copyOut(lines)
         this.writes.admit(connection, lines.length)
-        connection.write(lines)
+        // A client that catches up or reads the past gets deliveries of its own. Shared ones are live.
+        connection.write(lines, clients.length === 1 && lines.length >= leastCompressedBytes)
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length
       }

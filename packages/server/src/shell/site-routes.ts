@@ -2,7 +2,9 @@
 import { readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { extname, join } from 'node:path'
-import type { HttpRoute } from '@jwp/transport'
+import { promisify } from 'node:util'
+import { gzip } from 'node:zlib'
+import type { HttpAnswer, HttpRoute } from '@jwp/transport'
 import type { ServerProcessOptions } from './server-process-options.js'
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -63,7 +65,12 @@ export function pageRoutes(
 ): HttpRoute[] {
   const route = (path: string, file: string | undefined, contentType: string): HttpRoute[] => {
     if (file === undefined) return []
-    const answer = async () => ({ text: await readFile(file, 'utf8'), contentType })
+    let last: HttpAnswer | undefined
+    const answer = async (): Promise<HttpAnswer> => {
+      const text = await readFile(file, 'utf8')
+      if (text !== last?.text) last = { text, gzipped: await promisify(gzip)(text), contentType }
+      return last
+    }
     return [{ path, whyNot, answer, isForPages: true, onFailure: 'cannot read the file' }]
   }
   return [

@@ -10,7 +10,7 @@ export interface FrameOptions {
   readonly length?: number
 }
 
-export function clientFrame(text: string, options: FrameOptions = {}): Buffer {
+export function clientFrame(text: string | Buffer, options: FrameOptions = {}): Buffer {
   const payload = Buffer.from(text)
   const { opcode = 1, isLast = true, isMasked = true, reservedBits = 0, length = payload.length } = options
   const isShort = length < 126
