@@ -4,6 +4,7 @@
 import { connect, register } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
+import { WebSocket } from 'ws'
 import { startChromium } from '../support/chromium.js'
 import { HideableTabs } from '../support/hideable-tabs.js'
 import { addressOfPage, allGot, ListenerInNode, ListenerPage, pageFlags } from '../support/listener-page.js'
@@ -259,3 +260,39 @@ test.serial(
     t.deepEqual(await newsAfter('second'), ['second'])
   },
 )
+
+test.serial('a page reports at once that it is offline, unless its server still answers', async (t) => {
+  const { home } = await startCluster(t)
+  const context = await (await startChromium(t)).newContext()
+  const page = await ListenerPage.open(context, home)
+  await page.run(`dispatchEvent(new Event('offline'))`)
+  await page.publish(1, 1)
+  await context.setOffline(true)
+  await page.untilEvent('disconnected')
+  t.regex(
+    (await page.events()).find((event) => event.startsWith('disconnected'))!,
+    /the device is offline/,
+  )
+})
+
+test.serial('a page goes on to the next server if its browser refuses to create a WebSocket', async (t) => {
+  const { home } = await startCluster(t)
+  const context = await (await startChromium(t)).newContext()
+  const page = await ListenerPage.open(context, home, { servers: ['a<b:1', `http://localhost:${home}`] })
+  await t.notThrowsAsync(page.publish(1, 1))
+  await t.throwsAsync(page.run(`join({ servers: 'a<b:1', withinMs: 1_000 })`), {
+    message: /the browser refuses to connect to a<b:1/,
+  })
+})
+
+test.serial('a refused origin is logged, for a WebSocket and for an HTTP request', async (t) => {
+  const { cluster, home } = await startCluster(t)
+  await fetch(`http://localhost:${home}/client.js`, { headers: { origin: 'https://pages.example' } })
+  new WebSocket(`ws://localhost:${home}`, { origin: 'https://app.example' }).on('error', () => undefined)
+  for (const origin of ['https://pages.example', 'https://app.example'])
+    await t.notThrowsAsync(
+      eventually(`${origin} is logged`, () =>
+        cluster.server('b').printed().includes(`--allow-origin ${origin}`),
+      ),
+    )
+})

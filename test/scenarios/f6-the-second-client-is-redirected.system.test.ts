@@ -1,5 +1,6 @@
 /** F6: two servers; two clients log in at the first; the second client is redirected. */
 import test from 'ava'
+import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { untilEven } from '../support/loads.js'
@@ -85,4 +86,21 @@ test('--no-balance: clients stay where they log in', async (t) => {
   clients[0]!.send({ command: 'ACTIVITY_MESSAGE', activity: {} })
   await Promise.all(clients.map((client) => client.take('ACTIVITY_BROADCAST')))
   t.is((await cluster.status('a'))?.clients, 4)
+})
+
+test('F6: a client that keeps to its addresses is not redirected', async (t) => {
+  const cluster = new RealCluster(t)
+  cluster.balance = true
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  await untilHealthy((await cluster.startServer('b', 'a')).port)
+  for (let k = 0; k < 3; k++) {
+    const connection = await connect({ servers: `http://localhost:${a.port}`, discover: false })
+    t.teardown(() => connection.close({ now: true }))
+    await connection.send({})
+  }
+  const other = new LineClient(t, a.port)
+  other.send(login)
+  await other.take('REDIRECT')
+  t.like(await cluster.metrics('a'), { jwp_redirected_clients_total: 1 })
 })

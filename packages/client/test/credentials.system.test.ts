@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 import { SignJWT, type JWTPayload } from 'jose'
 import { connect, LoginFailed, NotAllowed, register, type Connection } from '@jwp/client'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
-import { until } from '@jwp/transport'
+import { eventually, until } from '@jwp/transport'
 import { refusalCodeOf } from '#dist/core/refusal-code.js'
 import { LoginRetries } from '#dist/core/login-retries.js'
 import { addressOf, join, collectTexts, start, startTree } from './support/real-tree.js'
@@ -266,4 +266,72 @@ test('a token with 1,000 group ids works in the library, in a header and in a UR
   const events = await fetch(`http://${servers}/events?access_token=${token}`)
   t.is(events.status, 200)
   await events.body?.cancel()
+})
+
+for (const username of [undefined, 'ann'])
+  test(`a connection ends when its token function has switched the account, with the username ${username}`, async (t) => {
+    const root = await start(undefined, { authJwtKey })
+    t.teardown(() => root.kill())
+    const leaf = await start(root, { authJwtKey })
+    let sub = 'ann'
+    const ann = await join(t, { servers: addressOf(leaf), username, token: () => tokenFor(600, { sub }) })
+    const closed = new Promise((resolve) => ann.once('closed', resolve))
+    sub = 'bob'
+    leaf.kill()
+    await t.throwsAsync(ann.send({}))
+    t.true((await closed) instanceof LoginFailed)
+  })
+
+/** A token function whose calls after the first wait for the test, which answers with the topic to allow. */
+function heldTokens(firstSeconds: number) {
+  const calls: ((token: string) => void)[] = []
+  let isFirst = true
+  const token = (): Promise<string> => {
+    if (isFirst) return ((isFirst = false), tokenFor(firstSeconds))
+    return new Promise((resolve) => calls.push(resolve))
+  }
+  const answer = async (k: number, filter: string): Promise<void> => {
+    await until(() => calls.length > k, `call ${k} is made`)
+    calls[k]!(await tokenFor(600, { jwp_permissions: [{ may: 'publish', filter, verdict: 'allow' }] }))
+  }
+  return { token, answer, calls }
+}
+
+test('renew does not wait for a call that hangs, whose late result is discarded', async (t) => {
+  const { token, answer } = heldTokens(600)
+  const ann = await join(t, { servers: await serve(t, { authJwtKey, access: 'closed' }), token })
+  const trouble = troubleOf(ann)
+  const renewals = [ann.renew(), ann.renew()]
+  await answer(1, 'new')
+  await Promise.all(renewals)
+  await answer(0, 'old')
+  await ann.send({}, { topic: 'new' })
+  await t.throwsAsync(ann.send({}, { topic: 'old' }), { message: /may not publish/ })
+  await Promise.all([ann.renew(), answer(2, 'next')])
+  await ann.send({}, { topic: 'next' })
+  t.deepEqual(trouble, [])
+})
+
+test.serial(
+  'automatic renewals that hang or return out of order neither undo nor delay a later one',
+  async (t) => {
+    const { token, answer, calls } = heldTokens(4)
+    const ann = await join(t, { servers: await serve(t, { authJwtKey, access: 'closed' }), token })
+    const trouble = troubleOf(ann)
+    await answer(1, 'new')
+    await answer(0, 'old')
+    await eventually('the newer token applies', () => ann.send({}, { topic: 'new' }).catch(() => undefined))
+    await t.throwsAsync(ann.send({}, { topic: 'old' }), { message: /may not publish/ })
+    await Promise.all([answer(calls.length, 'next'), ann.renew()])
+    await ann.send({}, { topic: 'next' })
+    t.deepEqual(trouble, [])
+  },
+)
+
+test.serial('a burst of renewals calls the token function twice', async (t) => {
+  let calls = 0
+  const token = await tokenFor(600)
+  const ann = await join(t, { servers: await serve(t), token: () => (calls++, token) })
+  await Promise.all(Array.from({ length: 50 }, () => ann.renew()))
+  t.is(calls - 1, 2)
 })

@@ -5,6 +5,7 @@ import {
   CoreBench,
   dialledIn,
   eventsIn,
+  linesIn,
   serverAt,
   welcomeLine,
   type BenchOptions,
@@ -47,7 +48,6 @@ for (const [what, options, line] of [
     refusal('bad-credentials'),
   ],
   ['expired tokens', { username: '', hasTokenFunction: true }, refusal('bad-token')],
-  ["another user's tokens", { username: '', hasTokenFunction: true }, refusal('bad-session')],
   ['an authentication service that is down', ann, refusal('unavailable')],
   ['a full quota of devices', ann, refusal('no-room')],
   ['servers that require TLS', {}, refusal('tls-required', 'INVALID_MESSAGE')],
@@ -193,4 +193,69 @@ test('a client behind a proxy that fails tries it again after each advertised ad
     return port
   })
   t.deepEqual(ports, [443, 11, 443, 12, 443, 13, 443])
+})
+
+test("another user's token ends a connection at once", (t) => {
+  const tokens = { username: '', hasTokenFunction: true }
+  t.is(stopsAfterMs(tokens, refusal('bad-session'), hourMs), 0)
+  const info = 'the token is not good: it is for a user other than ann'
+  t.is(stopsAfterMs({ ...tokens, username: 'ann' }, { ...refusal('bad-token'), info }, hourMs), 0)
+})
+
+test("a new session does not publish one user's waiting messages as another's", (t) => {
+  const bench = new CoreBench({ username: '', hasTokenFunction: true })
+  bench.logIn({ username: 'ann' })
+  bench.give({ type: 'disconnected' })
+  bench.publish({ text: 'from ann' })
+  bench.give({ type: 'connected' })
+  bench.say({ ...refusal('bad-session'), info: 'that session predates the restore' })
+  bench.give({ type: 'connected' })
+  bench.take()
+  bench.say(welcomeLine({ username: 'bob' }))
+  const effects = bench.take()
+  t.deepEqual(linesIn(effects), [])
+  t.like(effects.at(-1), { type: 'stop', error: { kind: 'login-failed', code: 'bad-session' } })
+})
+
+test('a failing token function is called with backoff, for the same server, and at once by renew', (t) => {
+  const bench = new CoreBench({ username: '', hasTokenFunction: true })
+  bench.logIn()
+  bench.give({ type: 'disconnected' })
+  const [startMs, ports] = [bench.nowMs, [] as unknown[]]
+  while (bench.nowMs - startMs < 60_000) {
+    ports.push(nextDial(bench))
+    bench.give({ type: 'connected' })
+    bench.give({ type: 'credentials-failed', info: 'no secret: 503' })
+  }
+  t.deepEqual(ports, Array<number>(18).fill(11))
+  bench.take()
+  bench.give({ type: 'renew', call: 1 })
+  t.deepEqual(dialledIn(bench.take()), [11])
+})
+
+test('a client whose device is offline disconnects within 250 ms, unless its server still answers', (t) => {
+  const bench = new CoreBench({ restsWhenIdle: true })
+  bench.logIn()
+  bench.give({ type: 'offline' })
+  bench.say({ ...linesIn(bench.take())[0], command: 'PONG' })
+  bench.advance(5_000)
+  t.true(bench.core.isOnline)
+  bench.give({ type: 'offline' })
+  // These were on their way before.
+  bench.say({ command: 'PONG' })
+  bench.say({ command: 'SERVERS', servers: [] })
+  bench.advance(250)
+  t.like(eventsIn(bench.take()), [{ event: 'offline', info: 'the device is offline' }])
+})
+
+test('a client without discovery dials only its seeds, even after a redirect', (t) => {
+  const bench = new CoreBench({ discovers: false, seeds: [serverAt(1), serverAt(2)] })
+  bench.logIn()
+  bench.say({ command: 'REDIRECT', ...serverAt(11) })
+  const ports = new Set<unknown>()
+  for (let k = 0; k < 20; k++) {
+    ports.add(nextDial(bench))
+    bench.give({ type: 'connect-failed', info: 'refused' })
+  }
+  t.deepEqual([...ports].sort(), [1, 2])
 })

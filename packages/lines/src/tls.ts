@@ -22,8 +22,8 @@ export interface DialTls {
 }
 
 export interface ClientTls {
-  /** The CA of the servers' certificates (default: Node's default CAs). */
-  readonly ca?: Pem | undefined
+  /** The CA of the servers' certificates, or a list of CAs (default: Node's default CAs). */
+  readonly ca?: Pem | Pem[] | undefined
   /** A client certificate to log in with, followed by any intermediate CAs. Needs `key`. */
   readonly cert?: Pem | undefined
   readonly key?: Pem | undefined
@@ -53,7 +53,7 @@ export const asServer = (identity: TlsIdentity): DialTls => ({
 /** A client identifies servers by host name, so the certificate must match it. @throws Error for invalid PEM. */
 export function asClient({ ca, cert, key }: ClientTls): DialTls {
   // Validate the CA here: OpenSSL reads text without a certificate as an empty list, and then trusts nothing.
-  if (ca !== undefined) void new X509Certificate(ca)
+  for (const each of [ca ?? []].flat()) void new X509Certificate(each)
   return { context: checkedContext({ ca, cert, key }), checksHost: true }
 }
 

@@ -28,6 +28,7 @@ export const features = [
   'properties',
   'retained',
   'progress',
+  'pinned',
 ] as const
 export type Feature = (typeof features)[number]
 

@@ -24,7 +24,11 @@ export class EventEmitter {
   off(event: string, call: Listener): this {
     const listeners = this.#listenersOf(event)
     const index = listeners.findLastIndex((each) => each.call === call)
-    if (index !== -1) this.#listeners.set(event, listeners.toSpliced(index, 1))
+    if (index !== -1)
+      this.#listeners.set(
+        event,
+        listeners.filter((_, k) => k !== index),
+      )
     return this
   }
 

@@ -11,7 +11,8 @@ export const isPage: boolean = true
 const longestTimerMs = 2_147_483_647
 
 export const alarmClock = (): AlarmClock => {
-  const nowMs = (): number => performance.timeOrigin + performance.now()
+  const originMs = Date.now() - performance.now()
+  const nowMs = (): number => originMs + performance.now()
   return {
     nowMs,
     at(atMs, call) {
@@ -23,16 +24,18 @@ export const alarmClock = (): AlarmClock => {
   }
 }
 
-/** `crypto.randomUUID` is not there on pages without TLS. */
+/** React Native has no `crypto`. These numbers only tell clients apart and spread their retries. */
+export const randomSeed = (): number =>
+  typeof crypto === 'undefined'
+    ? Math.floor(Math.random() * 2 ** 32)
+    : crypto.getRandomValues(new Uint32Array(1))[0]!
+
 export const randomText = (): string =>
-  Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join(
-    '',
-  )
+  Array.from({ length: 4 }, () => randomSeed().toString(16).padStart(8, '0')).join('')
 
-export const randomSeed = (): number => crypto.getRandomValues(new Uint32Array(1))[0]!
-
-/** Uses a MessageChannel, because a hidden tab delays timers by up to a second. */
+/** Prefers a MessageChannel, because a hidden tab delays timers by up to a second. */
 export const afterThisTurn = (call: () => void): void => {
+  if (typeof MessageChannel === 'undefined') return void setTimeout(call)
   const { port1, port2 } = new MessageChannel()
   port1.onmessage = () => {
     port1.close()
@@ -74,14 +77,21 @@ export function onReconnectHint(call: () => void): () => void {
   }
 }
 
-/** Calls back before a reload or navigation, after which the page runs no further task. Returns as above. */
-export function onPageHide(call: () => void): () => void {
-  if (typeof addEventListener === 'undefined') return () => undefined
-  addEventListener('pagehide', call)
-  return () => {
-    removeEventListener('pagehide', call)
+const onEvent =
+  (name: string) =>
+  (call: () => void): (() => void) => {
+    if (typeof addEventListener === 'undefined') return () => undefined
+    addEventListener(name, call)
+    return () => {
+      removeEventListener(name, call)
+    }
   }
-}
+
+/** Calls back when the browser says that the network is gone. Returns as above. */
+export const onOffline = onEvent('offline')
+
+/** Calls back before a reload or navigation, after which the page runs no further task. Returns as above. */
+export const onPageHide = onEvent('pagehide')
 
 /**
  * The default server URLs. The first is the folder that `client.js` was loaded from, which a proxy may map to the
@@ -111,10 +121,14 @@ export function dialServer(
   outcome: DialOutcome,
 ): { cancel(): void } {
   const host = hostname.includes(':') ? `[${hostname}]` : hostname
-  const socket = new WebSocket(url ?? `${tls ? 'wss' : 'ws'}://${host}:${port}/`, [
-    'jwp.v1',
-    splitSubprotocol,
-  ])
+  let socket: WebSocket
+  try {
+    socket = new WebSocket(url ?? `${tls ? 'wss' : 'ws'}://${host}:${port}/`, ['jwp.v1', splitSubprotocol])
+  } catch (error) {
+    // As for ws:// on an https: page, or a host name that the browser rejects.
+    const info = `the browser refuses to connect to ${hostname}:${port}: ${(error as Error).message}`
+    return { cancel: backgroundTimeout(0, () => outcome.onFailure(info)) }
+  }
   socket.onopen = () => {
     socket.onclose = null
     outcome.onOpen(new WebSocketConnection(socket))

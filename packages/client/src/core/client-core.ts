@@ -227,6 +227,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#onReconnectHint()
+      case 'offline':
+        return this.#onOfflineHint()
       case 'leaving':
         return this.isOnline && !this.#closing.hasLoggedOut ? this.#progress.confirm() : undefined
       case 'progress':
@@ -265,9 +267,15 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#subscribing.resume(input.subscription)
       case 'secret-fetched':
         return this.#ownSecret.fetched(input.secret)
+      case 'credentials-failed':
+        return this.#login.lacksCredentials(input.info)
+      case 'renewals-withdrawn':
+        return this.#renewal.withdrawn(input.count)
       case 'change-secret':
         return this.#ownSecret.change(input.secret, input.newSecret)
       case 'renew':
+        // The program expects its function to work now.
+        this.#search.skipBackoff()
         return this.#renewal.request(input.call)
       case 'give-up':
         return this.#publishing.giveUp(input.ticket, input.info)
@@ -406,6 +414,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   #onReconnectHint(): void {
     if (!this.#search.isOnline) this.#search.skipBackoff()
     else if (this.#liveness.shouldPingNow(this.#time.nowMs)) this.#outbox.send({ command: 'PING' })
+  }
+
+  #onOfflineHint(): void {
+    if (this.isOnline && !this.#closing.hasLoggedOut)
+      this.#outbox.send({ command: 'PING', nonce: this.#liveness.doubt(this.#time.nowMs) })
   }
 
   /** Answers the server's PING. */

@@ -62,12 +62,18 @@ export type ClientInput =
   | { readonly type: 'disconnected'; readonly info?: string | undefined }
   /** A hint that servers may be reachable again, or that the process was suspended. It ends any reconnect backoff. */
   | { readonly type: 'way-back' }
+  /** A hint that the network is gone. The client leaves its server unless that answers at once. */
+  | { readonly type: 'offline' }
   /** The program may end without `close`, so what it has handled is confirmed now. */
   | { readonly type: 'leaving' }
   /** Part of a line has arrived. */
   | { readonly type: 'progress' }
   /** The shell has added this password, from the program's function, to the current LOGIN. */
   | { readonly type: 'secret-fetched'; readonly secret: string }
+  /** The program's function has failed, so the shell cannot send the current LOGIN. */
+  | { readonly type: 'credentials-failed'; readonly info: string }
+  /** The shell will not send this many RENEW commands, since the program's function was too slow for them. */
+  | { readonly type: 'renewals-withdrawn'; readonly count: number }
   /**
    * One parsed line from the server, which may be any JSON value. `bytes` is its length, used to bound the receive
    * queue.

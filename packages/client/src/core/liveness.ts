@@ -13,6 +13,8 @@ const pausedPingEveryMs = 5_000
 const roundTripsPerPing = 4
 /** Longer than a server waits by default (22.5 s), so that one exchange serves both sides. */
 const restingPingEveryMs = 24_000
+/** A browser may call itself offline while a server on its own machine or network still answers this quickly. */
+const localPongWaitMs = 250
 /** Outlasts a stall of 4 s, and the TCP retransmission timeout that follows it. */
 const restingPongWaitMs = 8_000
 /** The heartbeat timeout assumed of a server that does not tell its own. */
@@ -55,6 +57,8 @@ export class Liveness {
   #pingedMs: number | undefined
   #ackWait: AckWait | undefined
   #nonce = 0
+  /** The PING that was sent when the network seemed gone. Other input may have been buffered before. */
+  #doubt: { readonly nonce: number; readonly untilMs: number } | undefined
   #isPaused = false
   /** While paused: when the last PING was sent. */
   #pausedPingMs = 0
@@ -81,7 +85,7 @@ export class Liveness {
   begin(nowMs: number, serverLimitMs: number | undefined): void {
     this.heard(nowMs)
     this.#wroteMs = nowMs
-    this.#ackWait = undefined
+    this.#ackWait = this.#doubt = undefined
     this.#serverLimitMs = serverLimitMs
   }
 
@@ -117,6 +121,7 @@ export class Liveness {
 
   /** Records a PONG. If its PING was sent after the acknowledgement was due, that cannot be on its way any more. */
   answered(nonce: unknown, nowMs: number): void {
+    if (nonce === this.#doubt?.nonce) this.#doubt = undefined
     const wait = this.#ackWait
     if (wait?.firstNonce === undefined || typeof nonce !== 'number' || nonce < wait.firstNonce) return
     wait.untilMs = nowMs
@@ -150,14 +155,22 @@ export class Liveness {
     this.#pingedMs = this.#rests ? nowMs : undefined
   }
 
+  /** Call when the network seems gone. @returns the nonce of a PING that must be answered at once */
+  doubt(nowMs: number): number {
+    this.#doubt = { nonce: ++this.#nonce, untilMs: nowMs + localPongWaitMs }
+    return this.#nonce
+  }
+
   nextDeadlineMs(): number {
-    if (this.#isPaused) return this.#pausedPingMs + pausedPingEveryMs
-    return Math.min(this.#silenceDeadlineMs(), this.#overdueMs(), this.#ackWait?.untilMs ?? Infinity)
+    const doubtMs = this.#doubt?.untilMs ?? Infinity
+    if (this.#isPaused) return Math.min(doubtMs, this.#pausedPingMs + pausedPingEveryMs)
+    return Math.min(doubtMs, this.#silenceDeadlineMs(), this.#overdueMs(), this.#ackWait?.untilMs ?? Infinity)
   }
 
   /** The action that is due now, if any: ping the server or leave it. */
   verdict(nowMs: number): Verdict | undefined {
     if (nowMs < this.nextDeadlineMs()) return undefined
+    if (nowMs >= (this.#doubt?.untilMs ?? Infinity)) return { is: 'redial', why: 'the device is offline' }
     if (this.#isPaused) {
       this.#pausedPingMs = nowMs
       return { is: 'ping' }

@@ -32,13 +32,17 @@ export class LoginRetries {
    * @param isSecretNew the password came from the program's function, and differs from the one that has worked
    */
   pauseMsAfter(code: RefusalCode | undefined, isSecretNew = false): number | undefined {
-    if (this.#failures >= this.#maxRetries(code, isSecretNew)) return undefined
+    return this.#failures >= this.#maxRetries(code, isSecretNew) ? undefined : this.nextPauseMs()
+  }
+
+  /** Counts a failure that is always retried. */
+  nextPauseMs(): number {
     return Math.min(longestPauseMs, firstPauseMs * 2 ** this.#failures++)
   }
 
   #maxRetries(code: RefusalCode | undefined, isSecretNew: boolean): number {
     const { hasTokenFunction, hasTlsFunction, waitsForLogin } = this.options
-    if (code === 'banned') return 0
+    if (code === 'banned' || code === 'bad-session') return 0
     // While its back end is down, a function may return anything: a stale token, or the text of an error page.
     if (hasTokenFunction === true) return this.#wasOnline || waitsForLogin === true ? Infinity : fewRetries
     if (!this.#wasOnline) return 0

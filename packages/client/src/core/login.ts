@@ -73,6 +73,8 @@ export class Login {
   /** What this client had seen before the cluster was restored from a backup, until the gap is reported. */
   #beforeRestore: Lineage | undefined
   #wasOnline = false
+  /** The name that the last server has confirmed. */
+  #username: string | undefined
   #serverHasTopics = false
   #serverHasRaw = false
   serverHasProperties = false
@@ -132,9 +134,16 @@ export class Login {
     if (code === 'bad-session' && info.includes('predates the restore')) return this.#restored()
     if (ownSecret.hasAnother()) return search.reconnect(info)
     // A server ends an open login only for a definite reason, such as a kick.
-    const pauseMs = search.isOnline ? undefined : this.#retries.pauseMsAfter(code, ownSecret.isNew)
+    const isDefinite = search.isOnline || (this.#wasOnline && info.includes('is for a user other than'))
+    const pauseMs = isDefinite ? undefined : this.#retries.pauseMsAfter(code, ownSecret.isNew)
     if (pauseMs === undefined) stop({ kind: 'login-failed', info, code })
     else search.leave(info, pauseMs)
+  }
+
+  /** The program's function has given no credentials. Another server would not help. */
+  lacksCredentials(info: string): void {
+    const { search } = this.#needs
+    if (search.phase.is === 'logging-in') search.reconnect(info, this.#retries.nextPauseMs())
   }
 
   succeeded(fields: Fields): void {
@@ -150,6 +159,12 @@ export class Login {
         ? search.leave(info)
         : stop({ kind: 'login-failed', info, code: 'unsupported-version' })
     }
+    // No server checks this for a new session, which would publish the waiting messages under the other name.
+    if (this.#session === undefined && this.#isOtherUser(welcome)) {
+      const info = `these credentials are for a user other than ${this.#username}`
+      return stop({ kind: 'login-failed', info, code: 'bad-session' })
+    }
+    this.#username = welcome.username
     this.#retries.loggedIn()
     this.#needs.ownSecret.takeTicket(fields)
     this.#serverHasTopics = welcome.hasTopics
@@ -169,6 +184,10 @@ export class Login {
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
     this.#goOnline(phase, welcome, resumed)
     this.#needs.renewal.loggedIn(fields)
+  }
+
+  #isOtherUser({ username }: Welcome): boolean {
+    return username !== undefined && this.#username !== undefined && username !== this.#username
   }
 
   /** A feature that the client needs and this server lacks, if any. */

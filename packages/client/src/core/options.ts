@@ -5,6 +5,8 @@ import type { SavedSession } from './saved-session.js'
 export interface ClientOptions {
   /** Seed servers, at least one. The rest are discovered. */
   readonly seeds: readonly Endpoint[]
+  /** False: only the seeds are dialled. Default: true. */
+  readonly discovers?: boolean
   /** The user name, or empty if the token that the shell adds to each login determines it. */
   readonly username: string
   /** Absent for `anonymous`. */

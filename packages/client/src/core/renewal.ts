@@ -73,6 +73,13 @@ export class Renewal {
     this.#serveWaiting()
   }
 
+  /** The `renew` calls of a withdrawn RENEW wait for the next one. */
+  withdrawn(count: number): void {
+    this.#unanswered -= count
+    this.#waiting.unshift(...this.#sent.splice(0))
+    this.#serveWaiting()
+  }
+
   /** Call when sending LOGIN. Its response also settles the `renew` calls left over from a lost connection. */
   loggingIn(): void {
     this.#sent.push(...this.#waiting.splice(0))

@@ -13,7 +13,7 @@ import type { RetryBudget } from './retry-budget.js'
 import { Route } from './route.js'
 
 export interface ServerSearchNeeds {
-  readonly options: Pick<ClientOptions, 'seeds' | 'seed' | 'limits' | 'seedConnectAtMostMs'>
+  readonly options: Pick<ClientOptions, 'discovers' | 'seeds' | 'seed' | 'limits' | 'seedConnectAtMostMs'>
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'push' | 'report'>
   readonly retryBudget: Pick<RetryBudget, 'spendOnRedirect'>
@@ -151,7 +151,8 @@ export class ServerSearch {
 
   /** Stores the failover addresses that the current server has sent. */
   learned(servers: readonly Endpoint[]): void {
-    if ('endpoint' in this.#phase) this.#route.learned(servers, this.#phase.endpoint)
+    if ('endpoint' in this.#phase && this.#needs.options.discovers !== false)
+      this.#route.learned(servers, this.#phase.endpoint)
   }
 
   /** Leaves the server for another one, after a pause if one is given. */
@@ -160,10 +161,10 @@ export class ServerSearch {
     this.lost(info, pauseMs)
   }
 
-  /** Disconnects, then immediately reconnects to the same server to resume the session. */
-  reconnect(why: string): void {
+  /** Disconnects, then reconnects to the same server to resume the session, after a pause if one is given. */
+  reconnect(why: string, pauseMs?: number): void {
     if ('endpoint' in this.#phase) this.#route.prefer(this.#phase.endpoint)
-    this.leave(why)
+    this.leave(why, pauseMs)
   }
 
   /** The other end has closed the connection. */
@@ -181,12 +182,12 @@ export class ServerSearch {
   }
 
   redirected(to: Endpoint | undefined): void {
-    const { outbox, retryBudget, time } = this.#needs
+    const { options, outbox, retryBudget, time } = this.#needs
     if (to === undefined) return this.leave('a redirect without a valid address')
     outbox.report({ event: 'redirected', to })
     if (!retryBudget.spendOnRedirect(isStable(this.#phase, time.nowMs))) return this.leave('it redirected us')
     if ('endpoint' in this.#phase) this.#route.closed(this.#phase.endpoint)
-    this.#route.prefer(to)
+    if (options.discovers !== false) this.#route.prefer(to)
     outbox.push({ type: 'disconnect' })
     this.#moveOn()
   }

@@ -20,7 +20,18 @@ export interface Progress {
 
 /** Without a `session`, the server starts a new one. */
 export function loginCommand(
-  { username, secret, ackLevel, presence, broadcasts, device, window, holder, cursors }: ClientOptions,
+  {
+    username,
+    secret,
+    ackLevel,
+    presence,
+    broadcasts,
+    device,
+    window,
+    holder,
+    cursors,
+    discovers,
+  }: ClientOptions,
   session: Session | undefined,
   { lineage, settledUpTo, filters, cursorsAhead, ticket, maxAgeMs }: Progress,
 ): ClientCommand {
@@ -47,6 +58,7 @@ export function loginCommand(
       'properties',
       'retained',
       'progress',
+      ...(discovers === false ? (['pinned'] as const) : []),
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

@@ -1,4 +1,4 @@
-/** The option `servers`: `host:port`, `{ host, port }` or a WebSocket URL. */
+/** The option `servers`: `host:port`, `{ host, port }` or a URL. */
 import type { Endpoint } from '@jwp/protocol'
 import { BadOption } from './errors.js'
 import { defaultServers } from './platform.js'
@@ -26,28 +26,33 @@ export function endpointsFrom({
 }
 
 function endpointFrom(server: unknown): Endpoint {
-  if (typeof server === 'string' && /^wss?:\/\//i.test(server)) return endpointOfUrl(server)
+  if (typeof server === 'string' && /^(?:ws|http)s?:\/\//i.test(server)) return endpointOfUrl(server)
   const { host, port } = typeof server === 'string' ? partsOf(server) : hostAndPortIn(server)
   if (typeof host === 'string' && host !== '' && isPort(port)) return { hostname: host, port }
   throw new BadOption(
-    `servers: invalid address ${shown(server)}: use 'host:port' or { host, port }, with a port from 1 to 65535, or a ws:// or wss:// URL`,
+    `servers: invalid address ${shown(server)}: use 'host:port' or { host, port }, with a port from 1 to 65535, or a ws:// or wss:// URL, or an http:// or https:// one`,
   )
 }
 
+/** React Native's `URL` can be constructed, but neither read nor changed in parts. So `href` is taken apart here. */
 function endpointOfUrl(text: string): Endpoint {
-  let url: URL
+  let href = ''
   try {
-    url = new URL(text)
+    href = new URL(text.replace(/^http/i, 'ws')).href
   } catch {
-    throw new BadOption(`servers: ${shown(text)} is not a valid URL`)
+    // The pattern below rejects it.
   }
-  if (url.username !== '' || url.password !== '')
+  if (/^[^/]*\/\/[^/?#]*@/.test(href))
     throw new BadOption('servers: give credentials as the options username and secret, not in the URL')
-  url.hash = ''
+  const parts = /^(wss?:\/\/(?:\[([^\]]+)\]|([^/?#:]+))(?::(\d+))?)(\/[^?#]*)?(\?[^#]*)?(?:#|$)/i.exec(href)
+  if (parts === null) throw new BadOption(`servers: ${shown(text)} is not a valid URL`)
+  const [, origin, address, name, port = /^wss/i.test(href) ? 443 : 80, path = '', query = ''] = parts
   // A proxy answers /jwp with a redirect to /jwp/, which a WebSocket does not follow.
-  if (!url.pathname.endsWith('/')) url.pathname += '/'
-  const port = Number(url.port || (url.protocol === 'wss:' ? 443 : 80))
-  return { hostname: url.hostname.replace(/^\[(.*)\]$/, '$1'), port, url: url.href }
+  return {
+    hostname: (address ?? name)!,
+    port: Number(port),
+    url: `${origin}${path.replace(/\/$/, '')}/${query}`,
+  }
 }
 
 const hostAndPortIn = (server: unknown): { host?: unknown; port?: unknown } =>

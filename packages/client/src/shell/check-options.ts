@@ -1,5 +1,5 @@
 /** Validates options before they are used. Each error message names the invalid option. */
-import type { ClientTls } from '@jwp/lines'
+import type { ClientTls } from './client-tls.js'
 import {
   ackLevels,
   anonymous,
@@ -308,12 +308,15 @@ const signal: Check = (value, option) => {
     throw new BadOption(`${option} must be an AbortSignal, not ${shown(value)}`)
 }
 
+const isPem = (value: unknown): boolean => typeof value === 'string' || value instanceof Uint8Array
+
 const tlsFiles: Check = (value, option) => {
   if (!isObject(value)) throw new BadOption(`${option} must be an object: { ca } or {}, not ${shown(value)}`)
   for (const [name, pem] of Object.entries(value)) {
     if (!['ca', 'cert', 'key'].includes(name))
       throw new BadOption(`${option} has no option ${name}; it has ca, cert, key`)
-    if (pem !== undefined && typeof pem !== 'string' && !(pem instanceof Uint8Array))
+    const isList = name === 'ca' && Array.isArray(pem) && pem.length > 0
+    if (pem !== undefined && !(isList ? pem : [pem]).every(isPem))
       throw new BadOption(
         name === 'key'
           ? `${option}.key must be a PEM key`
@@ -369,6 +372,7 @@ const connectChecks: Checks<ConnectOptions> = {
   window: wholeNumber,
   resume: text,
   limits,
+  discover: flag,
 }
 
 const within =

@@ -9,14 +9,16 @@ import {
 import type { DialTls } from '@jwp/lines'
 import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
 import { tlsOf } from './check-options.js'
-import { dialTlsFrom, type ConnectOptions } from './connect-options.js'
+import type { ConnectOptions } from './connect-options.js'
 import { CredentialSource } from './credential-source.js'
+import { dialTlsFrom } from './dial-tls.js'
 import {
   nextTick,
   afterThisTurn,
   alarmClock,
   dialServer,
   dialTlsOf,
+  onOffline,
   onPageHide,
   onReconnectHint,
 } from './platform.js'
@@ -25,6 +27,8 @@ import type { ServerConnection } from './server-connection.js'
 
 /** Matches the JSON fields that follow the activity in a line of a history page. */
 const historyAtEnd = /,"history":true,"epoch":"(?:[^"\\]|\\.)*",[^{}]*\}\s*$/
+/** A browser compresses each write. If a credential shared one with others' text, its length would give it away. */
+const credentialLine = /^\{"command":"(?:LOGIN|RENEW|PASSWD)"/
 
 export class ClientDriver {
   readonly #core: ClientCore
@@ -58,7 +62,9 @@ export class ClientDriver {
     tls: DialTls | undefined,
     observe: (effect: ClientEffect) => void,
   ) {
-    this.#credentials = CredentialSource.of(token, secret)
+    this.#credentials = CredentialSource.of(token, secret, (count) =>
+      this.handle({ type: 'renewals-withdrawn', count }),
+    )
     this.#core = new ClientCore({
       ...options,
       secret: typeof secret === 'function' ? undefined : secret,
@@ -82,6 +88,7 @@ export class ClientDriver {
         this.#isLeaving = false
         this.handle({ type: 'way-back' })
       }),
+      onOffline(() => this.handle({ type: 'offline' })),
       onPageHide(() => {
         this.#isLeaving = true
         this.handle({ type: 'leaving' })
@@ -240,10 +247,10 @@ export class ClientDriver {
     }
   }
 
-  #lost(info?: string): void {
+  #lost(): void {
     this.#connection = undefined
     this.#outgoing = []
-    this.handle({ type: 'disconnected', info })
+    this.handle({ type: 'disconnected' })
   }
 
   /** Sends LOGIN or RENEW with the password or token that the program supplies. */
@@ -260,8 +267,7 @@ export class ClientDriver {
       onFailed: (info) => {
         // The login is still valid, and the core tries again.
         if (!isLogin) return this.handle({ type: 'command', value: { command: 'RENEW_FAILED', info } })
-        line?.close()
-        this.#lost(info)
+        this.handle({ type: 'credentials-failed', info })
       },
     })
   }
@@ -292,7 +298,8 @@ export class ClientDriver {
     const batchLength = this.#connection?.batchLength ?? maxLineBytes
     for (let from = 0, to = 0; from < lines.length; from = to) {
       let length = lines[to++]!.length
-      while (to < lines.length && (length += lines[to]!.length + 1) < batchLength) to++
+      const mayJoin = (): boolean => !credentialLine.test(lines[from]!) && !credentialLine.test(lines[to]!)
+      while (to < lines.length && (length += lines[to]!.length + 1) < batchLength && mayJoin()) to++
       this.#connection?.send(`${lines.slice(from, to).join('\n')}\n`)
     }
   }

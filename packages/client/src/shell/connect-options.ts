@@ -1,18 +1,19 @@
 /** The options of `connect`. */
 import { anonymous, type AckLevel } from '@jwp/protocol'
 import { sessionFromText, type ClientLimits, type SavedSession } from '@jwp/client/core'
-import type { ClientTls, DialTls } from '@jwp/lines'
 import type { ServerAddress } from './addresses.js'
+import type { ClientTls } from './client-tls.js'
 import { BadOption } from './errors.js'
-import { dialTlsOf } from './platform.js'
 
 /** The defaults are in `connectDefaults`. */
 export interface ConnectOptions {
   /**
-   * Seed servers: `'host:port'`, `{host, port}`, or the `ws://` or `wss://` URL of a server or its proxy. One is
+   * Seed servers: `'host:port'`, `{host, port}`, or the HTTP or WebSocket URL of a server or its proxy. One is
    * enough, since the rest are discovered. In a browser the default is the server that `client.js` was loaded from.
    */
-  readonly servers?: ServerAddress | readonly ServerAddress[]
+  readonly servers?: ServerAddress | readonly ServerAddress[] | undefined
+  /** With `false`, only `servers` are dialled. Use it behind a proxy, where the servers' own addresses are unreachable. */
+  readonly discover?: boolean | undefined
   /** `anonymous` needs no secret. */
   readonly username?: string | undefined
   /** The password. A function is called at each login, so it can fetch the password from elsewhere. */
@@ -80,17 +81,6 @@ export function savedSessionFrom({ resume }: ConnectOptions, username: string): 
 }
 
 export const whyNotSaved = 'only anonymous sessions can be saved; named users resume with a device'
-
-/** @throws BadOption for invalid PEM, or a key that is not the certificate's. */
-export function dialTlsFrom(tls: ClientTls | undefined): DialTls | undefined {
-  try {
-    return dialTlsOf(tls)
-  } catch (error) {
-    const what =
-      tls?.cert === undefined ? 'tls.ca is not a certificate' : 'invalid tls.cert, tls.key or tls.ca'
-    throw new BadOption(`${what}: ${(error as Error).message}`)
-  }
-}
 
 /** @throws BadOption when a name comes without its secret, or a device without a name. */
 export function credentialsFrom(

@@ -1,5 +1,5 @@
 /** Connecting to a cluster. */
-import type { ClientTls } from '@jwp/lines'
+import type { ClientTls } from './client-tls.js'
 import { Connection } from './connection.js'
 import { checkConnectOptions, tlsOf } from './check-options.js'
 import type { ConnectOptions } from './connect-options.js'

@@ -1,5 +1,5 @@
 /** The public connection to a cluster, which survives the loss of its server. */
-import type { ClientTls } from '@jwp/lines'
+import type { ClientTls } from './client-tls.js'
 import { anonymous, inboxKindOf, visibleText, type Activity, type Endpoint } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import { textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
@@ -24,18 +24,14 @@ import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
 import { Consumers } from './consumers.js'
 import { startTimeout, timeLeftAfter } from './deadline.js'
 import { closeDefaults, connectDefaults, requestDefaults } from './defaults.js'
-import {
-  credentialsFrom,
-  dialTlsFrom,
-  savedSessionFrom,
-  whyNotSaved,
-  type ConnectOptions,
-} from './connect-options.js'
+import { dialTlsFrom } from './dial-tls.js'
+import { EventEmitter } from './emitter.js'
+import { credentialsFrom, savedSessionFrom, whyNotSaved, type ConnectOptions } from './connect-options.js'
 import { OpenPages, type HistoryPage } from './history.js'
 import type { HistoryOptions } from './history-options.js'
 import { emitGuarded, watchNewListeners } from './listeners.js'
 import { BadOption, LoginFailed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
-import { afterThisTurn, EventEmitter, isPage, randomSeed, randomText } from './platform.js'
+import { afterThisTurn, isPage, randomSeed, randomText } from './platform.js'
 import { tuningOf } from './tuning.js'
 import { OpenSends, type Receipt } from './open-sends.js'
 import { wirePropertiesOf, type MessageProperties } from './properties.js'
@@ -144,6 +140,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     this.#driver = new ClientDriver(
       {
         seeds: endpointsFrom(options),
+        discovers: options.discover ?? true,
         username,
         secret,
         token,

@@ -65,7 +65,7 @@ export class OpenPages {
     input: ClientInput,
     signal: HistoryOptions['signal'],
   ): Promise<Exclude<Answer['outcome'], { info: string }>> {
-    signal?.throwIfAborted()
+    if (signal?.aborted === true) throw reasonOf(signal)
     const abort = (): void => {
       this.#handle({ type: 'cancel-history', id })
       this.#open.get(id)?.(undefined)
@@ -77,7 +77,7 @@ export class OpenPages {
     })
     this.#open.delete(id)
     signal?.removeEventListener('abort', abort)
-    if (outcome === undefined) throw signal!.reason
+    if (outcome === undefined) throw reasonOf(signal!)
     if (!('info' in outcome)) return outcome
     const { code } = outcome
     const info = `${input.type}: ${outcome.info}`
@@ -93,3 +93,6 @@ export class OpenPages {
 
 const boundOf = (bound: string | Date | number): string | number =>
   typeof bound === 'object' ? bound.getTime() : bound
+
+/** React Native's signals have no reason. */
+const reasonOf = (signal: AbortSignal): unknown => signal.reason ?? new Error('the call was aborted')

@@ -5,7 +5,7 @@
  */
 export type { AckLevel, Activity, Endpoint, NotPublishedReason, RefusalCode } from '@jwp/protocol'
 export { inboxOf } from '@jwp/protocol'
-export type { ClientTls } from '@jwp/lines'
+export type { ClientTls } from './client-tls.js'
 export type { ClientLimits, RoomMember } from '@jwp/client/core'
 export { connect } from './connect.js'
 export type { ServerAddress } from './addresses.js'

@@ -51,7 +51,8 @@ export const onReconnectHint =
   () =>
     undefined
 
-/** Node has no page, so this does nothing either. */
+/** These two do nothing either. */
+export const onOffline = onReconnectHint
 export const onPageHide = onReconnectHint
 
 /** The default servers. Only browsers have any. */

@@ -5,6 +5,7 @@ import {
   type MessageProperties as WireProperties,
 } from '@jwp/protocol/internal'
 import { BadOption } from './errors.js'
+import { decodeUtf8 } from './utf8.js'
 
 /** The properties of a message, which MQTT 5 clients read and set too. */
 export interface MessageProperties {
@@ -22,9 +23,6 @@ export interface ReplyTo {
   /** Whether the ACLs let the requester direct a reply there. It is `unchecked` if the requester's server is too old. */
   readonly access: 'allowed' | 'denied' | 'unchecked'
 }
-
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-const text = { decodeUtf8: (bytes: Uint8Array): string => decoder.decode(bytes) }
 
 /** Returns a copy, or undefined if there are no properties. @throws BadOption */
 export function wirePropertiesOf(
@@ -47,7 +45,12 @@ export function receivedProperties(
   props: string,
   mayReply: boolean | undefined,
 ): MessageProperties & { readonly replyTo?: ReplyTo } {
-  const { contentType, userProperties, responseTopic: topic, correlationData } = decodeProperties(props, text)
+  const {
+    contentType,
+    userProperties,
+    responseTopic: topic,
+    correlationData,
+  } = decodeProperties(props, { decodeUtf8 })
   const access = mayReply === undefined ? 'unchecked' : mayReply ? 'allowed' : 'denied'
   return {
     ...(contentType !== undefined && { contentType }),

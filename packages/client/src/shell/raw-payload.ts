@@ -1,13 +1,13 @@
 /** Converts binary payloads to and from their JSON wire form. */
 import { fromBase64, toBase64, type Activity, type MessageMeta } from '@jwp/protocol'
 import { BadOption, NotPublished } from './errors.js'
+import { decodeUtf8 } from './utf8.js'
 
 /** The payload limit, chosen so that its base64 form fits into a line. */
 const maxRawBytes = 750 * 1_024
 
 const activityOpening = '"activity":{'
 const encoder = new TextEncoder()
-const decoder = new TextDecoder()
 /** Payloads are stored outside the message objects, so that those have the same fields whatever their payload. */
 const payloads = new WeakMap<object, { readonly text?: string; readonly base64?: string }>()
 
@@ -31,7 +31,7 @@ export function rawActivityOf(payload: unknown): Activity {
     throw new BadOption('sendRaw: the payload must be a string or a Uint8Array; use send for objects')
   const bytes = typeof payload === 'string' ? encoder.encode(payload) : payload
   if (bytes.length > maxRawBytes) throw new NotPublished(`the payload exceeds ${maxRawBytes} bytes`)
-  return { base64: toBase64(bytes, { decodeUtf8: (letters) => decoder.decode(letters) }) }
+  return { base64: toBase64(bytes, { decodeUtf8 }) }
 }
 
 /** Remembers the payload of a line with `meta` (`message-record.ts` of @jwp/protocol). */

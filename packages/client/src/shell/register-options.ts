@@ -1,5 +1,5 @@
 /** The options of `register`. */
-import type { ClientTls } from '@jwp/lines'
+import type { ClientTls } from './client-tls.js'
 import type { ServerAddress } from './addresses.js'
 
 export interface RegisterOptions {

@@ -1,7 +1,7 @@
 /** The result of `connection.presence`: who is in the room of a topic. */
 import type { Activity } from '@jwp/protocol'
 import type { RoomMember } from '@jwp/client/core'
-import { EventEmitter } from './platform.js'
+import { EventEmitter } from './emitter.js'
 
 export interface RoomOptions {
   /**

@@ -13,6 +13,7 @@ import type { AckLevel, Activity, Endpoint } from '@jwp/protocol'
 
 export interface BenchOptions {
   readonly seeds?: readonly Endpoint[]
+  readonly discovers?: boolean
   readonly username?: string
   readonly secret?: string
   readonly hasTokenFunction?: boolean
@@ -43,6 +44,7 @@ export class CoreBench {
   constructor(options: BenchOptions = {}) {
     const all: ClientOptions = {
       seeds: options.seeds ?? [serverAt(1), serverAt(2), serverAt(3)],
+      discovers: options.discovers ?? true,
       username: options.username ?? 'anonymous',
       secret: options.secret,
       hasTokenFunction: options.hasTokenFunction ?? false,

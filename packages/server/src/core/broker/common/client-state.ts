@@ -138,6 +138,8 @@ export const noFeatures = {
   wantsTickets: false,
   /** The client is told that a long message of its own is still arriving, and the heartbeat timeout. */
   wantsProgress: false,
+  /** The client dials only the addresses that it was given, so it is not moved for load balancing. */
+  isPinned: false,
   renewsLogin: false,
   /** After logging out, the client waits for confirmation that its offset is committed. */
   awaitsLogout: false,

@@ -95,7 +95,7 @@ export class Balance implements LinkOwner {
       !this.#usedReservation.delete(client) &&
       !mayHaveBeenSent &&
       this.#isActive &&
-      client.capabilities.followsRedirects
+      followsRedirects(client)
     )
       this.#newClients.add(client)
   }
@@ -266,7 +266,7 @@ export class Balance implements LinkOwner {
     const { sessions, time } = this.needs
     const ranks: ClientState[][] = [[], [], []]
     for (const client of sessions.all()) {
-      if (!client.capabilities.followsRedirects) continue
+      if (!followsRedirects(client)) continue
       if (time.nowMs - client.openedMs < minStayMs || !this.needs.movable.canMove(client)) continue
       const rank = client.features.confirmsDelivery ? 0 : client.member?.username === anonymous ? 2 : 1
       ranks[rank]!.push(client)
@@ -274,3 +274,6 @@ export class Balance implements LinkOwner {
     return ranks.flat()
   }
 }
+
+const followsRedirects = ({ capabilities, features }: ClientState): boolean =>
+  capabilities.followsRedirects && !features.isPinned

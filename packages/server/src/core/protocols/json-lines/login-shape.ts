@@ -48,6 +48,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     acceptsRefusals: names.includes('refusals'),
     wantsTickets: names.includes('tickets'),
     wantsProgress: names.includes('progress'),
+    isPinned: names.includes('pinned'),
     renewsLogin: names.includes('renewal'),
     awaitsLogout: names.includes('logout'),
     acceptsGaps: false,
