@@ -32,6 +32,7 @@ export const suites = {
       curl: 'curl',
       etcd: 'etcd-server',
       etcdctl: 'etcd-client',
+      'firefox-esr': 'firefox-esr',
       haproxy: 'haproxy',
       ip: 'iproute2',
       mandoc: 'mandoc',
@@ -51,6 +52,8 @@ export const suites = {
       sshd: 'openssh-server',
       sudo: 'sudo',
       'systemd-analyze': 'systemd',
+      WebKitWebDriver: 'webkit2gtk-driver',
+      Xvfb: 'xvfb',
     },
     /** The same for conda-forge. */
     condaPrograms: {

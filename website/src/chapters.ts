@@ -33,6 +33,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/groups.md',
       'docs/build/requests.md',
       'docs/build/browser.md',
+      'docs/build/react.md',
       'docs/build/http.md',
       'docs/build/socket-io.md',
       'docs/build/trpc.md',

@@ -1,0 +1,58 @@
+/** What the hooks for a topic share: state that belongs to one connection and topic, and never shows under another. */
+import type { Connection, Payload, Receipt } from '@jwp/client'
+import { useCallback, useEffect, useMemo, useState } from 'react'
+import { useProvided } from './provider.js'
+
+export interface View {
+  /** True until the first result or an error. */
+  readonly isLoading: boolean
+  /** Why there are no further updates, such as `NotAllowed`. */
+  readonly error: Error | undefined
+}
+
+export interface Source<V> {
+  readonly connection: Connection
+  readonly topic: string
+  /** Aborted when the component unmounts, or the connection or a dependency changes. */
+  readonly signal: AbortSignal
+  readonly show: (change: Partial<V>) => void
+}
+
+/** @param follow keeps the view up to date until the signal is aborted. It is not called without a topic */
+export function useView<V extends View>(
+  topic: string | undefined,
+  initial: V,
+  follow: (source: Source<V>) => Promise<unknown>,
+  dependencies: readonly unknown[] = [],
+): V {
+  const { connection, error } = useProvided()
+  const owner = useMemo(() => ({}), [connection, topic, ...dependencies])
+  const [state, setState] = useState<{ owner?: object; view: V }>({ view: initial })
+
+  useEffect(() => {
+    if (connection === undefined || topic === undefined) return undefined
+    const aborter = new AbortController()
+    const { signal } = aborter
+    let view = initial
+    const show = (change: Partial<V>): void => {
+      if (!signal.aborted) setState({ owner, view: (view = { ...view, ...change }) })
+    }
+    follow({ connection, topic, signal, show }).catch((error: Error) =>
+      show({ isLoading: false, error } as Partial<V>),
+    )
+    return () => aborter.abort()
+  }, [owner])
+
+  if (state.owner === owner) return state.view
+  return topic === undefined || error !== undefined ? { ...initial, isLoading: false, error } : initial
+}
+
+/** A function that publishes to the topic. Before the first login, it waits for that. */
+export function useSend<T>(topic: string | undefined, retain: boolean): (activity: T) => Promise<Receipt> {
+  const { shared } = useProvided()
+  return useCallback(
+    // An empty topic is rejected, whereas none would broadcast.
+    async (activity) => (await shared.get()).send(activity as Payload, { topic: topic ?? '', retain }),
+    [shared, topic, retain],
+  )
+}
