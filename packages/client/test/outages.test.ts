@@ -217,7 +217,7 @@ test("a new session does not publish one user's waiting messages as another's", 
   t.like(effects.at(-1), { type: 'stop', error: { kind: 'login-failed', code: 'bad-session' } })
 })
 
-test('a failing token function is called with backoff, for the same server, and at once by renew', (t) => {
+test('a failing token function is called with backoff, for the same server, even if the program renews', (t) => {
   const bench = new CoreBench({ username: '', hasTokenFunction: true })
   bench.logIn()
   bench.give({ type: 'disconnected' })
@@ -226,11 +226,9 @@ test('a failing token function is called with backoff, for the same server, and 
     ports.push(nextDial(bench))
     bench.give({ type: 'connected' })
     bench.give({ type: 'credentials-failed', info: 'no secret: 503' })
+    bench.give({ type: 'renew', call: ports.length })
   }
   t.deepEqual(ports, Array<number>(18).fill(11))
-  bench.take()
-  bench.give({ type: 'renew', call: 1 })
-  t.deepEqual(dialledIn(bench.take()), [11])
 })
 
 test('a client whose device is offline disconnects within 250 ms, unless its server still answers', (t) => {

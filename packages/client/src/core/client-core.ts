@@ -274,8 +274,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'change-secret':
         return this.#ownSecret.change(input.secret, input.newSecret)
       case 'renew':
-        // The program expects its function to work now.
-        this.#search.skipBackoff()
         return this.#renewal.request(input.call)
       case 'give-up':
         return this.#publishing.giveUp(input.ticket, input.info)

@@ -59,7 +59,7 @@ async function follow<T>(source: Source<List<T>>, limit: number, maxMessages: nu
       const page = await connection.history<T>(topic, { before, limit, signal })
       const known = new Set(messages.map(idOf))
       messages = [...page.messages.filter((message) => !known.has(idOf(message))), ...messages]
-      maxMessages = Math.max(maxMessages, messages.length)
+      maxMessages = Math.max(1, maxMessages, messages.length)
       before = page.more ? page.before : undefined
       show({ messages, hasOlder: page.more, error: undefined, ...(page.gap && { hasGap: true }) })
       return page.after
