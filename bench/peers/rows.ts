@@ -471,7 +471,7 @@ const workloadRows: readonly Row[] = [
     title: 'one server, 2,000 silent clients',
     workload: idleClients,
     options: { clients: 2_000 },
-    systems: pick(systems, 'jwp-balance jwp-library jwp-tls nats'),
+    systems: pick(systems, 'jwp-balance jwp-library jwp-pages jwp-tls nats'),
     columns: perClient,
     ratios: [
       ['jwp-balance', 'nats'],

@@ -1,4 +1,5 @@
 /** Wraps a protocol codec in WebSocket framing, to measure the cost of read-only browser clients. */
+import { constants, inflateRawSync } from 'node:zlib'
 import type { RawConnection, Wire } from './raw-connection.js'
 
 const headEnd = '\r\n\r\n'
@@ -11,10 +12,11 @@ const request = Buffer.from(
     'Sec-WebSocket-Version: 13',
     'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==',
     'Sec-WebSocket-Protocol: jwp.v1',
+    'Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits',
     '\r\n',
   ].join('\r\n'),
 )
-const [isFinal, textFrame, pingFrame, pongFrame, isMasked] = [0x80, 1, 9, 10, 0x80]
+const [isFinal, isCompressed, textFrame, pingFrame, pongFrame, isMasked] = [0x80, 0x40, 1, 9, 10, 0x80]
 /** An all-zero mask leaves the payload unchanged. */
 const noMask = Buffer.alloc(4)
 
@@ -39,10 +41,15 @@ export function webSocketWire(inner: Wire): Wire {
         if (left === 0) {
           const frame = frameAt(bytes, at, end)
           if (frame === undefined) return at
-          if (frame.kind === pingFrame) {
+          if (frame.kind === pingFrame || (bytes[at]! & isCompressed) !== 0) {
             if (frame.from + frame.length > end) return at
             const content = bytes.subarray(frame.from, frame.from + frame.length)
-            connection.write(Buffer.concat([headOf(pongFrame, frame.length), content]))
+            if (frame.kind === pingFrame)
+              connection.write(Buffer.concat([headOf(pongFrame, frame.length), content]))
+            else {
+              const lines = inflateRawSync(content, { finishFlush: constants.Z_SYNC_FLUSH })
+              inner.feed(connection, lines, lines.length)
+            }
             at = frame.from + frame.length
             continue
           }

@@ -79,6 +79,12 @@ export const jwpSystems: readonly System[] = [
   },
   {
     ...inMemory,
+    name: 'jwp-pages',
+    note: 'the same, and all clients come through WebSockets',
+    connect: (processes, server) => RawConnection.open(processes.portOf(server), webSocketWire(jwpWire())),
+  },
+  {
+    ...inMemory,
     name: 'jwp-library',
     note: 'the same, and clients use the library with its heartbeats',
     connect: (processes, server) => connectOwn(processes, server),
