@@ -41,8 +41,12 @@ for (const medium of ['disk', 'memory'] as const)
     })
 
 test('a byte limit agrees with a model, beside count and age limits, backlogs, purges and restarts', (t) => {
-  for (let run = 0; run < 8; run++) {
-    const random = new Random(1_000 * seed + run)
+  // The last run restarts right after a purge, whose cutoff is then all that hides the oldest messages.
+  for (const [base, run] of [
+    ...range(0, 8).map((run) => [seed, run] as const),
+    [1_001_402_097, 3] as const,
+  ]) {
+    const random = new Random(1_000 * base + run)
     const below = (limit: number) => random.below(limit)
     let s = new HistoryCore({ retentionBytes: [20_000, 300_000][run % 2]! })
     const limits = { bytes: 5_000 + below(40_000), ...(run % 3 === 1 && { messages: 1 + below(12) }) }

@@ -71,7 +71,8 @@ export class ByteCount {
 
   /** Whether the total includes this message, which must then be read before it is removed. */
   has(topic: string, timestamp: Timestamp): boolean {
-    return timestamp > this.#after && timestamp > (this.#topics.get(topic)?.after ?? 0)
+    if (timestamp <= this.#after || timestamp <= (this.#topics.get(topic)?.after ?? 0)) return false
+    return timestamp > this.needs.hiddenUpTo(topic)
   }
 
   /** Counts new, consecutive messages of one topic. */
