@@ -201,9 +201,9 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   {
     title: 'a rejoined server that has dropped newer messages ignores an earlier count limit',
     file: 'server/dist/core/broker/history/scanning/cutoff-floors.js',
-    from: 'this.#beyondCount(topic, messages, timestamp)',
-    to: `this.needs.storedHistory.topics.all.get(topic)?.removedTimestamp > timestamp
-      ? 0 : this.#beyondCount(topic, messages, timestamp)`,
+    from: 'this.needs.policies.cutoffsOf(topic || undefined)',
+    to: `this.needs.policies.cutoffsOf(topic || undefined).filter(
+      ({ timestamp }) => !(this.needs.storedHistory.topics.all.get(topic)?.removedTimestamp > timestamp))`,
     breaks: 'expired messages stay expired',
   },
   {

@@ -83,10 +83,17 @@ export class CutoffFloors {
     return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
   }
 
-  /** If the topic still has as many messages as a count limit allowed, older removed ones had expired, and are no loss. */
+  /**
+   * If the topic still has as many messages as a count limit allowed, older removed ones had expired, and are no loss.
+   * A server that was away may reach that number only with messages from before a loss. Those count as expired too,
+   * since it cannot count the lost ones.
+   */
   #removedBeyond(topic: string, kept: number, upTo: Timestamp): Timestamp {
     const removed = this.needs.storedHistory.topics.all.get(topic)?.removedTimestamp ?? 0
-    return removed === 0 || kept === 0 ? 0 : Math.min(removed, this.#beyondCount(topic, kept - 1, upTo) - 1)
+    const oldestKept = removed === 0 || kept === 0 ? 0 : this.#beyondCount(topic, kept - 1, upTo)
+    if (oldestKept === 0 || removed < oldestKept) return Math.min(removed, oldestKept)
+    const beforeLoss = removed > upTo ? removed : this.#beyondCount(topic, 0, removed)
+    return beforeLoss === removed ? oldestKept - 1 : beforeLoss
   }
 
   #cutoffOf(scope: string, index: LogIndex): Cutoff {
