@@ -139,7 +139,9 @@ export class HistoryRemoval extends Checker {
    * kept it there.
    */
   mayReappear(entries: Entries, key: string, topic: string): boolean {
-    if (this.#undoneChange(entries, topic) === undefined) return false
+    const own = finalPolicies(entries).filter(({ filter }) => matchesTopic(filter, topic))
+    const filters = [topic, ...own.map(({ filter }) => filter)]
+    if (filters.every((filter) => this.#undoneChange(entries, filter) === undefined)) return false
     // The final log may never show a limit in force that applied on the side which later rejoined.
     const changes = this.run.shadow.policyChanges
     const exceededOnItsSide = ({ epoch }: Entries[number], k: number): boolean => {
