@@ -1,5 +1,5 @@
 /** The hooks of `@jwp/client/react` in Chromium, under StrictMode. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -163,7 +163,7 @@ test.serial('a send waits for the first login, and an unmount lets it finish bef
   await page.route('**/api/token', (route) => released.then(() => route.fallback()))
   await render({ topic: 'chat' })
   await sees('now.link.status', 'connecting')
-  await page.evaluate('void now.list.send({ n: 1 })')
+  await page.evaluate('const reused = { n: 1 }; now.list.send(reused); reused.n = 0')
   release()
   await sees('now.numbers', [1])
   await page.evaluate(`new Promise((resolve) => {
@@ -211,3 +211,71 @@ test.serial('a denied topic and a refused login show as errors', async (t) => {
   await sees('[now.link.status, now.link.error?.name]', ['closed', 'LoginFailed'])
   await sees(errors, Array(3).fill('LoginFailed,false'))
 })
+
+test.serial('a hook can be reloaded once its permission has been granted', async (t) => {
+  const { page, render, sees } = await start(t, ['--access', 'closed'])
+  await render({ topic: 'chat', state: {} })
+  const errors = '[now.list, now.retained, now.room].map(({ error }) => error?.name).join()'
+  await sees(errors, 'NotAllowed,NotAllowed,NotAllowed')
+  const rules = ['publish', 'subscribe'].map((may) => ({ may, filter: 'chat', verdict: 'allow' }))
+  const body = await tokenFor('ann', { jwp_permissions: rules })
+  await page.route('**/api/token', (route) => route.fulfill({ body }))
+  await page.evaluate('now.link.connection.renew()')
+  await page.evaluate('for (const { reload } of [now.list, now.retained, now.room]) reload()')
+  await page.evaluate('now.retained.set({ n: 1 })')
+  await sees(`[${errors}, now.numbers, now.retained.value?.n, now.room.members.length]`, [',,', [1], 1, 1])
+  await render({ topic: 'chat', options: { maxMessages: 0 } })
+  await sees('now.list.error?.name', 'BadOption')
+})
+
+test.serial(
+  'when the log is replaced, a list reports a gap and a retained value is read again',
+  async (t) => {
+    const { cluster, page, render, sees, bob } = await start(t)
+    await publish(bob, [1], 'chat', true)
+    await render({ topic: 'chat' })
+    await sees('[now.numbers, now.retained.value?.n]', [[1], 1])
+    await bob.close()
+    await page.context().setOffline(true)
+    await sees('now.link.status', 'reconnecting')
+    const flags = cluster.server('a').argv.slice(cluster.server('a').argv.indexOf('--auth-jwt-key'))
+    await Promise.all(['a', 'b', 'c'].map((letter) => cluster.kill(letter)))
+    await cluster.startServer('a', undefined, flags)
+    await publish(await connectAs(t, cluster, 'bob'), [2], 'chat', true)
+    await page.context().setOffline(false)
+    await sees('[now.list.hasGap, now.retained.value?.n]', [true, 2])
+    await page.evaluate('now.list.reload()')
+    await sees('[now.list.hasGap, now.numbers]', [false, [2]])
+  },
+)
+
+const manual = readFileSync(new URL('../../../docs/build/browser.md', import.meta.url), 'utf8')
+const afterReload = /## After a reload\n(.*?)\n## /s.exec(manual)![1]!
+const [again, missed] = Array.from(afterReload.matchAll(/```js\n(.*?)```/gs), ([, code]) => code!)
+
+for (const [what, code, expected] of [
+  ['the history again', again, [[0], [0, 1], [0, 1, 2]]],
+  ['what it has missed', missed, [[], [1], [2]]],
+] as const)
+  test.serial(`with the manual's advice, a reloaded page gets ${what}`, async (t) => {
+    const { cluster, page, sees, bob } = await start(t)
+    for (const [n, numbers] of expected.entries()) {
+      await page.goto('about:blank')
+      await publish(bob, [n], 'chat/lobby', n < 2)
+      await page.goto(urlOf(cluster, 'b'))
+      await page.evaluate(`void import('/client.js').then(async ({ connect }) => {
+        const connection = await connect({ token: () => fetch('/api/token').then((answer) => answer.text()) })
+        const show = ({ activity }) => now.push(activity.n)
+        const subscribe = connection.subscribe.bind(connection)
+        connection.subscribe = (...parameters) => (window.subscription = subscribe(...parameters))
+        window.now = Object.assign([], { connection })
+        ${code}
+      })`)
+      await sees('window.subscription !== undefined', true)
+      // The replay is complete once a later read has been answered.
+      await page.evaluate(
+        `subscription.ready.then(() => now.connection.retained('chat/lobby')).then(() => {})`,
+      )
+      await sees('[...now]', numbers)
+    }
+  })

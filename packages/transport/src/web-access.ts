@@ -32,7 +32,10 @@ export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptio
   const isOwn = from !== undefined && from === hostAndPortOf(`http://${host}`, origin)
   if (isOwn || (from !== undefined && options.otherServers().some((server) => isSame(server, origin, from))))
     return undefined
-  return `origin not allowed: add it with --allow-origin ${visibleText(origin.slice(0, maxShownLength))}`
+  const value = /^(?:null$|file:)/.test(origin)
+    ? "'*', since a file or a sandboxed frame has no origin of its own"
+    : visibleText(origin.slice(0, maxShownLength))
+  return `origin not allowed: add it with --allow-origin ${value}`
 }
 
 /** Browsers send an origin in lower case and Punycode, and without the default port. */

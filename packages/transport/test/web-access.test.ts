@@ -25,7 +25,12 @@ test('a wildcard origin admits nothing else, and the refusal names the origin', 
   for (const origin of [
     ...['https://chat.example', 'https://achat.example', 'https://.chat.example', 'https://*.chat.example'],
     ...['http://a.chat.example', 'https://a.chat.example:8443', 'https://a.chat.example.org'],
-    ...['https://other.example/.chat.example', 'https://other.example#.chat.example', 'null'],
+    ...['https://other.example/.chat.example', 'https://other.example#.chat.example'],
   ])
     t.is(whyNot('https://*.chat.example', origin), `origin not allowed: add it with --allow-origin ${origin}`)
+})
+
+test('a page without an origin is told the only value that admits it', (t) => {
+  for (const origin of ['null', 'file://'])
+    t.regex(whyNot('https://*.chat.example', origin)!, /--allow-origin '\*'/)
 })

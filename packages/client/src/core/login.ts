@@ -66,6 +66,9 @@ export interface LoginNeeds {
   readonly stop: (error: ClientStopError) => void
 }
 
+const forOtherThan = (username: string | undefined): string =>
+  `these credentials are for a user other than ${username}`
+
 export class Login {
   readonly #needs: LoginNeeds
   readonly #retries: LoginRetries
@@ -136,7 +139,9 @@ export class Login {
     // A server ends an open login only for a definite reason, such as a kick.
     const isDefinite = search.isOnline || (this.#wasOnline && info.includes('is for a user other than'))
     const pauseMs = isDefinite ? undefined : this.#retries.pauseMsAfter(code, ownSecret.isNew)
-    if (pauseMs === undefined) stop({ kind: 'login-failed', info, code })
+    const isOtherUser = code === 'bad-session' && this.#username !== undefined
+    const why = isOtherUser ? `${info}: ${forOtherThan(this.#username)}` : info
+    if (pauseMs === undefined) stop({ kind: 'login-failed', info: why, code })
     else search.leave(info, pauseMs)
   }
 
@@ -160,10 +165,8 @@ export class Login {
         : stop({ kind: 'login-failed', info, code: 'unsupported-version' })
     }
     // No server checks this for a new session, which would publish the waiting messages under the other name.
-    if (this.#session === undefined && this.#isOtherUser(welcome)) {
-      const info = `these credentials are for a user other than ${this.#username}`
-      return stop({ kind: 'login-failed', info, code: 'bad-session' })
-    }
+    if (this.#session === undefined && this.#isOtherUser(welcome))
+      return stop({ kind: 'login-failed', info: forOtherThan(this.#username), code: 'bad-session' })
     this.#username = welcome.username
     this.#retries.loggedIn()
     this.#needs.ownSecret.takeTicket(fields)

@@ -1,8 +1,14 @@
 /** The connection of one provider. It outlives the unmount and mount with which StrictMode tests an effect. */
-import { connect, type Connection, type ConnectOptions } from '@jwp/client'
+import { connect, type Connection, type ConnectOptions, type Payload, type Receipt } from '@jwp/client'
+
+interface Opening {
+  readonly promise: Promise<Connection>
+  readonly aborter: AbortController
+  connection?: Connection
+}
 
 export class SharedConnection {
-  #opening: { readonly promise: Promise<Connection>; readonly close: () => void } | undefined
+  #opening: Opening | undefined
   #mounts = 0
   #isClosed = false
 
@@ -11,6 +17,14 @@ export class SharedConnection {
   /** Connects at the first call, since a child's effect runs before its provider's. */
   get(): Promise<Connection> {
     return (this.#opening ??= open(this.options())).promise
+  }
+
+  /** Before the first login, it keeps a copy, since the caller may reuse its object. */
+  async send(activity: Payload, options: Parameters<Connection['send']>[1]): Promise<Receipt> {
+    const connection = this.#opening?.connection
+    if (connection !== undefined) return connection.send(activity, options)
+    const copy = JSON.parse(JSON.stringify(activity)) as Payload
+    return (await this.get()).send(copy, options)
   }
 
   /** @returns the function that unmounts it */
@@ -22,18 +36,16 @@ export class SharedConnection {
       this.#mounts--
       queueMicrotask(() => {
         this.#isClosed = this.#mounts === 0
-        if (this.#isClosed) this.#opening?.close()
+        // An open connection first finishes its sends.
+        if (this.#isClosed) void (this.#opening?.connection?.close() ?? this.#opening?.aborter.abort())
       })
     }
   }
 }
 
-function open(options: ConnectOptions): { promise: Promise<Connection>; close: () => void } {
+function open(options: ConnectOptions): Opening {
   const aborter = new AbortController()
-  let connection: Connection | undefined
-  const promise = connect({ withinMs: Infinity, ...options, signal: aborter.signal }).then(
-    (opened) => (connection = opened),
-  )
-  // An open connection first finishes its sends.
-  return { promise, close: () => void (connection?.close() ?? aborter.abort()) }
+  const connecting = connect({ withinMs: Infinity, ...options, signal: aborter.signal })
+  const opening: Opening = { aborter, promise: connecting.then((opened) => (opening.connection = opened)) }
+  return opening
 }

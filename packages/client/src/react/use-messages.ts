@@ -1,6 +1,6 @@
 /** A topic's messages: a page of its history, continued by a subscription from that page's cursor. */
-import type { Activity, Broadcast, Receipt } from '@jwp/client'
-import { useSend, useView, type Source, type View } from './use-view.js'
+import { BadOption, type Activity, type Broadcast, type Receipt } from '@jwp/client'
+import { listen, useSend, useView, type Reloadable, type Source, type View } from './use-view.js'
 
 export interface MessagesOptions {
   /** How many past messages are loaded at first, and by each `loadOlder` (default: 50). */
@@ -9,18 +9,18 @@ export interface MessagesOptions {
   readonly maxMessages?: number | undefined
 }
 
-export interface Messages<T = Activity> extends View {
+export interface Messages<T = Activity> extends View, Reloadable {
   /** Oldest first. A message's `cursor` serves as its React key. */
   readonly messages: readonly Broadcast<T>[]
   readonly hasOlder: boolean
   /** Adds the previous page. `isLoading` is true meanwhile, and a failure shows in `error`. */
   readonly loadOlder: () => void
-  /** Messages may be missing, because they expired or were evicted before this client could read them. */
+  /** Messages may be missing, because they were gone before this client could read them, or the log was replaced. */
   readonly hasGap: boolean
   readonly send: (activity: T) => Promise<Receipt>
 }
 
-type List<T> = Omit<Messages<T>, 'send'>
+type List<T> = Omit<Messages<T>, 'reload' | 'send'>
 
 const initial: List<never> = {
   messages: [],
@@ -46,7 +46,10 @@ export function useMessages<T = Activity>(
 /** A cursor may change when a partition heals, but this does not. */
 const idOf = ({ publisher, n }: Broadcast<unknown>): string => `${publisher} ${n}`
 
-async function follow<T>(source: Source<List<T>>, limit: number, maxMessages: number): Promise<void> {
+async function follow<T>(source: Source<List<T>>, pageSize: number, maxMessages: number): Promise<void> {
+  if (!(pageSize >= 1 && pageSize <= 1_000 && maxMessages >= 1))
+    throw new BadOption('useMessages: pageSize must be from 1 to 1,000, and maxMessages at least 1')
+  const limit = Math.min(pageSize, maxMessages)
   const { connection, topic, signal, show } = source
   let messages: readonly Broadcast<T>[] = []
   /** The cursor for older messages; undefined if there are none. */
@@ -59,7 +62,7 @@ async function follow<T>(source: Source<List<T>>, limit: number, maxMessages: nu
       const page = await connection.history<T>(topic, { before, limit, signal })
       const known = new Set(messages.map(idOf))
       messages = [...page.messages.filter((message) => !known.has(idOf(message))), ...messages]
-      maxMessages = Math.max(1, maxMessages, messages.length)
+      maxMessages = Math.max(maxMessages, messages.length)
       before = page.more ? page.before : undefined
       show({ messages, hasOlder: page.more, error: undefined, ...(page.gap && { hasGap: true }) })
       return page.after
@@ -70,9 +73,7 @@ async function follow<T>(source: Source<List<T>>, limit: number, maxMessages: nu
 
   const cursor = await loadPage()
   if (signal.aborted) return
-  const onGap = (): void => show({ hasGap: true })
-  connection.on('gap', onGap)
-  signal.addEventListener('abort', () => connection.off('gap', onGap))
+  for (const event of ['gap', 'rewound'] as const) listen(source, event, () => show({ hasGap: true }))
   show({
     loadOlder: () => {
       if (before !== undefined && !isLoading) loadPage().catch((error: Error) => show({ error }))

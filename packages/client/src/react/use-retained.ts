@@ -1,8 +1,8 @@
 /** A topic's retained value. */
 import type { Activity, Broadcast, Receipt } from '@jwp/client'
-import { useSend, useView, type Source, type View } from './use-view.js'
+import { listen, useSend, useView, type Reloadable, type Source, type View } from './use-view.js'
 
-export interface Retained<T = Activity> extends View {
+export interface Retained<T = Activity> extends View, Reloadable {
   /** Undefined while loading, and if the topic has no value. */
   readonly value: T | undefined
   /** The message that has set the value, with its user, time and cursor. */
@@ -11,7 +11,7 @@ export interface Retained<T = Activity> extends View {
   readonly set: (value: T | Record<string, never>) => Promise<Receipt>
 }
 
-type Current<T> = Omit<Retained<T>, 'set'>
+type Current<T> = Omit<Retained<T>, 'reload' | 'set'>
 
 const initial: Current<never> = { value: undefined, message: undefined, isLoading: true, error: undefined }
 
@@ -20,7 +20,10 @@ export function useRetained<T = Activity>(topic: string | undefined): Retained<T
   return { ...useView<Current<T>>(topic, initial, follow), set: useSend(topic, true) }
 }
 
-async function follow<T>({ connection, topic, signal, show }: Source<Current<T>>): Promise<void> {
+async function follow<T>(source: Source<Current<T>>): Promise<void> {
+  const { connection, topic, signal, show, reload } = source
+  // The log that has replaced the one read so far may have another value.
+  listen(source, 'rewound', reload)
   const changes = connection.subscribe<T>(topic, { removals: true, signal }).forEach((change) => {
     const message = change.removed === undefined ? change : undefined
     if (change.retain) show({ value: message?.activity, message, isLoading: false })

@@ -1,18 +1,18 @@
 /** The members of a topic's room. */
 import type { Activity, Room, RoomMember } from '@jwp/client'
 import { useEffect, useState } from 'react'
-import { useView, type Source, type View } from './use-view.js'
+import { useView, type Reloadable, type Source, type View } from './use-view.js'
 
-export interface RoomMembers<State = Activity> extends View {
+export interface RoomMembers<State = Activity> extends View, Reloadable {
   /** One for each connection, so a user may appear more than once. `id` serves as the React key. */
   readonly members: readonly (RoomMember<State> & { readonly id: string; readonly own: boolean })[]
 }
 
-interface Watched<State> extends RoomMembers<State> {
+interface Watched<State> extends Omit<RoomMembers<State>, 'reload'> {
   readonly room?: Room<State>
 }
 
-const initial: RoomMembers<never> = { members: [], isLoading: true, error: undefined }
+const initial: Omit<Watched<never>, 'room'> = { members: [], isLoading: true, error: undefined }
 
 /**
  * @param topic undefined watches nothing

@@ -1,6 +1,6 @@
 /** What the hooks for a topic share: state that belongs to one connection and topic, and never shows under another. */
 import type { Connection, Payload, Receipt } from '@jwp/client'
-import { useCallback, useEffect, useMemo, useState } from 'react'
+import { useCallback, useEffect, useMemo, useReducer, useState } from 'react'
 import { useProvided } from './provider.js'
 
 export interface View {
@@ -10,7 +10,12 @@ export interface View {
   readonly error: Error | undefined
 }
 
-export interface Source<V> {
+export interface Reloadable {
+  /** Starts afresh, as after `NotAllowed` once the permission has been granted. */
+  readonly reload: () => void
+}
+
+export interface Source<V> extends Reloadable {
   readonly connection: Connection
   readonly topic: string
   /** Aborted when the component unmounts, or the connection or a dependency changes. */
@@ -24,9 +29,10 @@ export function useView<V extends View>(
   initial: V,
   follow: (source: Source<V>) => Promise<unknown>,
   dependencies: readonly unknown[] = [],
-): V {
+): V & Reloadable {
   const { connection, error } = useProvided()
-  const owner = useMemo(() => ({}), [connection, topic, ...dependencies])
+  const [reloads, reload] = useReducer((count: number) => count + 1, 0)
+  const owner = useMemo(() => ({}), [connection, topic, reloads, ...dependencies])
   const [state, setState] = useState<{ owner?: object; view: V }>({ view: initial })
 
   useEffect(() => {
@@ -37,14 +43,24 @@ export function useView<V extends View>(
     const show = (change: Partial<V>): void => {
       if (!signal.aborted) setState({ owner, view: (view = { ...view, ...change }) })
     }
-    follow({ connection, topic, signal, show }).catch((error: Error) =>
+    follow({ connection, topic, signal, show, reload }).catch((error: Error) =>
       show({ isLoading: false, error } as Partial<V>),
     )
     return () => aborter.abort()
   }, [owner])
 
-  if (state.owner === owner) return state.view
-  return topic === undefined || error !== undefined ? { ...initial, isLoading: false, error } : initial
+  if (state.owner === owner) return { ...state.view, reload }
+  return { ...initial, isLoading: topic !== undefined && error === undefined, error, reload }
+}
+
+/** Listens until the source is aborted. */
+export function listen(
+  { connection, signal }: Omit<Source<never>, 'show'>,
+  event: 'gap' | 'rewound',
+  call: () => void,
+): void {
+  connection.on(event, call)
+  signal.addEventListener('abort', () => connection.off(event, call))
 }
 
 /** A function that publishes to the topic. Before the first login, it waits for that. */
@@ -52,7 +68,7 @@ export function useSend<T>(topic: string | undefined, retain: boolean): (activit
   const { shared } = useProvided()
   return useCallback(
     // An empty topic is rejected, whereas none would broadcast.
-    async (activity) => (await shared.get()).send(activity as Payload, { topic: topic ?? '', retain }),
+    (activity) => shared.send(activity as Payload, { topic: topic ?? '', retain }),
     [shared, topic, retain],
   )
 }

@@ -94,6 +94,7 @@ export function credentialsFrom(
 } {
   if (token !== undefined) {
     if (secret !== undefined) throw new BadOption('token: pass either a token or a secret, not both')
+    if (token === '' && tls?.cert === undefined) throw new BadOption('token is empty')
     if (username === anonymous) throw new BadOption(`token: not allowed for ${anonymous}; omit the username`)
     return { username: username ?? '', secret, token }
   }
