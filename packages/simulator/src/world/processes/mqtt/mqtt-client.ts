@@ -155,7 +155,7 @@ export class MqttClient {
     const { lead } = this.#connection!
     const silentMs = this.parts.queue.nowMs - (lead.samples.at(-1)?.atMs ?? 0)
     // A window that acknowledgements had widened starts again from its initial size.
-    const doublings = 1 + Math.floor(Math.log2(lead.now / initialWindow))
+    const doublings = 1 + Math.floor(Math.log2(Math.max(1, lead.now / initialWindow)))
     if (this.plan.withholds === true && silentMs <= doublings * windowDoublesEveryMs)
       return 'waits for its window to grow'
     const [id] = this.outbound.inFlight.keys()
