@@ -147,5 +147,6 @@ for (const [what, first, words] of [
     await cluster.startServer('c', 'a')
     await cluster.untilShape('a b<a c<a')
     t.notRegex(cluster.server('b').printed(), /silent|lost its parent|became root/)
-    if (words !== undefined) t.regex(cluster.server('a').printed(), words)
+    // The limit is reported when a handshake is evicted, which it is only after a second.
+    if (words !== undefined) await eventually('it is logged', () => words.test(cluster.server('a').printed()))
   })

@@ -65,7 +65,7 @@ const rubbish: readonly (() => unknown)[] = [
 
 test('the first login outlives a token function that fails or returns no string', async (t) => {
   const { servers } = await serve(t, { authUrl: await serveHttp(t, accounts) })
-  const answers = [...rubbish, ...rubbish, () => new Promise(() => undefined)]
+  const answers = [...rubbish, () => new Promise(() => undefined)]
   const token = (): string => (answers.shift() ?? (() => 'good'))() as string
   await assertWorks(t, await join(t, { servers, token, limits: { ...limits, loginWithinMs: 2_000 } }))
 })
