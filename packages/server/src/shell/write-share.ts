@@ -14,18 +14,23 @@ const weightOf = (bytes: number): number => Math.min(4, 1 + Math.floor(bytes / 4
 
 export class WriteShare {
   #writes = 0
-  /** The connections with the bytes that wait for them, the longest-waiting first. */
-  readonly #corked = new Map<Corkable, number>()
+  /** The longest-waiting first. */
+  readonly #corked: Corkable[] = []
+  /**
+   * The bytes that wait for each corked connection. Entries are overwritten rather than deleted: a map that loses and
+   * gains thousands in every turn leaves megabytes of old tables per second, which only a full collection frees.
+   */
+  readonly #waiting = new WeakMap<Corkable, number | undefined>()
 
   /** Call before writing to the connection. */
   admit(connection: Corkable, bytes: number): void {
-    const waiting = this.#corked.size === 0 ? undefined : this.#corked.get(connection)
+    const waiting = this.#corked.length === 0 ? undefined : this.#waiting.get(connection)
     if (waiting === undefined) {
       if ((this.#writes += weightOf(bytes)) <= writesPerTurn) return
-      if (this.#corked.size === 0) setImmediate(this.#release)
+      if (this.#corked.push(connection) === 1) setImmediate(this.#release)
       connection.cork()
     }
-    this.#corked.set(connection, (waiting ?? 0) + bytes)
+    this.#waiting.set(connection, (waiting ?? 0) + bytes)
   }
 
   turnEnded(): void {
@@ -33,11 +38,14 @@ export class WriteShare {
   }
 
   readonly #release = (): void => {
-    let left = writesPerTurn
-    for (const [connection, bytes] of this.#corked) {
-      if ((left -= weightOf(bytes)) < 0) return void setImmediate(this.#release)
-      this.#corked.delete(connection)
+    let [left, count] = [writesPerTurn, 0]
+    for (const connection of this.#corked) {
+      if ((left -= weightOf(this.#waiting.get(connection)!)) < 0) break
+      count++
+      this.#waiting.set(connection, undefined)
       connection.uncork()
     }
+    this.#corked.splice(0, count)
+    if (this.#corked.length > 0) setImmediate(this.#release)
   }
 }
