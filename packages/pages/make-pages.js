@@ -83,7 +83,7 @@ const idle = {
   'server/dist/core/broker/placement/drain-targets': 'DrainTargets',
   'server/dist/core/broker/placement/shutdown': 'Shutdown',
   'server/dist/core/broker/placement/start-permits': 'StartPermits',
-  'server/dist/core/replication/tree/peers': 'Peers',
+  'server/dist/core/replication/election/peers': 'Peers',
   'simulator/dist/world/checks/history-pages': 'HistoryPages',
   'simulator/dist/world/checks/mqtt-delivery': 'MqttDelivery',
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',

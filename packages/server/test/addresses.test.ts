@@ -8,7 +8,7 @@ import {
   type LinkId,
   type ServerMessage,
 } from '@jwp/protocol'
-import { asSeenFrom } from '#dist/core/replication/tree/seen-addresses.js'
+import { asSeenFrom } from '#dist/core/replication/links/seen-addresses.js'
 import { authenticate } from './support/authenticate.js'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'

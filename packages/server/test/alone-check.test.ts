@@ -1,6 +1,6 @@
 /** The check whether a root is alone: only then may it commit by itself. */
 import test from 'ava'
-import { AloneCheck } from '#dist/core/replication/tree/alone-check.js'
+import { AloneCheck } from '#dist/core/replication/commit/alone-check.js'
 import { address, effectsOf, ComponentFixture } from './support/component-fixture.js'
 
 const graceMs = 2_000

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { defaultTiming, type ServerEffectOf } from '@jwp/server/core'
 import type { ClusterRecord, Standing } from '@jwp/protocol/internal'
-import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
+import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
 import { Arbiter, type ArbiterNeeds } from '#dist/core/replication/strict/arbiter.js'
 
 const [first, ...standbys] = ['a', 'b', 'c'].map((host) => ({ host, port: 3779 }))

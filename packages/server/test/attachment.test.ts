@@ -1,8 +1,8 @@
 /** Unit tests of `Attachment`: attaching to a parent, changes in the path to the root, and losing the parent. */
 import test from 'ava'
 import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
-import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
-import { Attachment } from '#dist/core/replication/tree/attachment.js'
+import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
+import { Attachment } from '#dist/core/replication/joining/attachment.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import {
   address,

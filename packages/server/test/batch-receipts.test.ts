@@ -1,7 +1,7 @@
 /** Unit tests of `BatchReceipts`: when, and in which message, a child learns that its batches are stored. */
 import test from 'ava'
 import { pendingRuns, type LinkId } from '@jwp/protocol'
-import { BatchReceipts, receiptDelayMs } from '#dist/core/replication/log/batch-receipts.js'
+import { BatchReceipts, receiptDelayMs } from '#dist/core/replication/pipeline/batch-receipts.js'
 import { effectsOf, ComponentFixture, pending } from './support/component-fixture.js'
 
 class Fixture extends ComponentFixture {

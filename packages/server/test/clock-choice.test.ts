@@ -1,6 +1,6 @@
 /** How a root chooses among several clock servers, without looping over unavailable ones. */
 import test from 'ava'
-import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
+import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
 
 const at = (host: string, port = 1): { host: string; port: number } => ({ host, port })
 const three = { ...at('a'), standbys: [at('b'), at('c')] }

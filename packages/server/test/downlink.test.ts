@@ -3,7 +3,7 @@ import test from 'ava'
 import { TurnBudget } from '#dist/core/base/turn-budget.js'
 import type { LinkId, LogIndex, SnapshotRows } from '@jwp/protocol'
 import { countOf, LogRun, maxBatchBytes } from '@jwp/protocol'
-import { Downlink } from '#dist/core/replication/log/downlink.js'
+import { Downlink } from '#dist/core/replication/pipeline/downlink.js'
 import {
   effectsOf,
   ComponentFixture,

@@ -4,7 +4,7 @@
  */
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
-import { InSyncChildren } from '#dist/core/replication/log/in-sync-children.js'
+import { InSyncChildren } from '#dist/core/replication/commit/in-sync-children.js'
 import type { Child } from '#dist/core/replication/tree/child.js'
 import { childAt, ComponentFixture, idOf } from './support/component-fixture.js'
 

@@ -7,10 +7,10 @@ import {
   type RefusalReason,
   type ServerMessageOf,
 } from '@jwp/protocol'
-import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
-import { ForeignServers } from '#dist/core/replication/tree/foreign-servers.js'
+import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
+import { ForeignServers } from '#dist/core/replication/links/foreign-servers.js'
 import type { Child } from '#dist/core/replication/tree/child.js'
-import { JoinRequests } from '#dist/core/replication/tree/join-requests.js'
+import { JoinRequests } from '#dist/core/replication/joining/join-requests.js'
 import {
   address,
   ancestor,

@@ -1,6 +1,6 @@
 /** A link's latency is a median, so one late answer from a paused peer does not affect it. */
 import test from 'ava'
-import { LatencySamples } from '#dist/core/replication/tree/latency-samples.js'
+import { LatencySamples } from '#dist/core/replication/links/latency-samples.js'
 
 function latencyAfter(...roundTripsMs: number[]): number | undefined {
   const samples = new LatencySamples()

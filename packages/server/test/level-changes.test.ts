@@ -1,6 +1,6 @@
 /** When a root raises the feature level by itself. */
 import test from 'ava'
-import { LevelChanges } from '#dist/core/replication/log/level-changes.js'
+import { LevelChanges } from '#dist/core/replication/levels/level-changes.js'
 import { partial } from './support/partial.js'
 
 /**

@@ -2,7 +2,7 @@
 import { asLinkId, asPublisherId, LogRun, newestLevel, type EntryKind, type LinkId } from '@jwp/protocol'
 import { nothingStored, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
-import { LevelGuard } from '#dist/core/replication/log/level-guard.js'
+import { LevelGuard } from '#dist/core/replication/levels/level-guard.js'
 import { authenticate } from './support/authenticate.js'
 import { ManualCore, type CoreSettings } from './support/manual-core.js'
 import { address } from './support/make-core.js'

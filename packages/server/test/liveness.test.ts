@@ -1,6 +1,6 @@
 /** Unit tests of `Liveness`: heartbeats, latency measurement and heartbeat timeouts. */
 import test from 'ava'
-import { Liveness } from '#dist/core/replication/tree/liveness.js'
+import { Liveness } from '#dist/core/replication/links/liveness.js'
 import { ComponentFixture } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 

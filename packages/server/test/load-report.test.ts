@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
 import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
-import { Retention } from '#dist/core/replication/log/retention.js'
+import { Retention } from '#dist/core/replication/pipeline/retention.js'
 import { ann, ManualCore } from './support/manual-core.js'
 import { ComponentFixture } from './support/component-fixture.js'
 import { serve, RawClient, type Line } from './support/server-under-test.js'

@@ -1,7 +1,7 @@
 /** Unit tests of `LogIntake`: appending the parent's entries, truncating conflicts, and acknowledging. */
 import test from 'ava'
 import { asPublisherId, LogRun, logRuns, EntryRun, type LogEntry, type ServerMessageOf } from '@jwp/protocol'
-import { LogIntake } from '#dist/core/replication/log/log-intake.js'
+import { LogIntake } from '#dist/core/replication/pipeline/log-intake.js'
 import {
   bytes,
   effectsOf,

@@ -1,6 +1,6 @@
 /** A faulty clock server degrades timestamps, but never the cluster's ordering or availability. */
 import test from 'ava'
-import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
+import { reserveMs } from '#dist/core/replication/time/timestamp-reserve.js'
 import { ManualCore } from './support/manual-core.js'
 
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })

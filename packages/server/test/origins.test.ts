@@ -1,7 +1,7 @@
 /** The ranking of unrelated logs when wall clocks are wrong, or one side is of an older release. */
 import { asEpoch, asServerId, type ServerMessageOf } from '@jwp/protocol'
 import test from 'ava'
-import { originOf, Origins } from '#dist/core/replication/tree/origins.js'
+import { originOf, Origins } from '#dist/core/replication/merging/origins.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { partial } from './support/partial.js'
 

@@ -7,7 +7,7 @@ import { asPublisherId, EntryRun, pendingIn, type PendingEntry, type PublisherId
 import { uniformRuns } from '@jwp/protocol/internal'
 import fc from 'fast-check'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
-import { QueueJournal } from '#dist/core/replication/storage/queue-journal.js'
+import { QueueJournal } from '#dist/core/replication/log/queue-journal.js'
 import { namesIn, pending, pendingRun } from './support/component-fixture.js'
 import { inOrder, keyOf, publishers, runOf, span, type Span } from './support/random-runs.js'
 

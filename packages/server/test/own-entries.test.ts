@@ -5,7 +5,7 @@
 import test from 'ava'
 import { asPublisherId, Random, type LogEntry } from '@jwp/protocol'
 import { Log } from '#dist/core/replication/log/log.js'
-import { OwnEntries } from '#dist/core/replication/log/own-entries.js'
+import { OwnEntries } from '#dist/core/replication/publishers/own-entries.js'
 import { bytes, ComponentFixture, platform, term } from './support/component-fixture.js'
 
 const { self: me, options } = new ComponentFixture()

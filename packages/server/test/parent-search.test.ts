@@ -1,10 +1,10 @@
 /** Unit tests of `ParentSearch`: which servers an orphan polls, which it joins, and when it becomes root itself. */
 import test from 'ava'
 import { notAnHeir, type Address, type LinkId, type Position, type ServerMessageOf } from '@jwp/protocol'
-import { JoinRequestBuilder } from '#dist/core/replication/tree/join-request-builder.js'
-import { NamedParent } from '#dist/core/replication/tree/named-parent.js'
-import { ParentSearch } from '#dist/core/replication/tree/parent-search.js'
-import { PollWindows } from '#dist/core/replication/tree/poll-windows.js'
+import { JoinRequestBuilder } from '#dist/core/replication/election/join-request-builder.js'
+import { NamedParent } from '#dist/core/replication/election/named-parent.js'
+import { ParentSearch } from '#dist/core/replication/election/parent-search.js'
+import { PollWindows } from '#dist/core/replication/election/poll-windows.js'
 import type { BecameRoot } from '#dist/core/replication/tree/tree-listener.js'
 import {
   address,

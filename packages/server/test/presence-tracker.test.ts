@@ -14,7 +14,7 @@ import {
   type PublisherId,
 } from '@jwp/protocol'
 import type { Backlog } from '#dist/core/broker/durable/backlog.js'
-import type { WhenApplied } from '#dist/core/replication/log/own-entries.js'
+import type { WhenApplied } from '#dist/core/replication/publishers/own-entries.js'
 import { PresenceTracker } from '#dist/core/broker/presence/presence-tracker.js'
 import { clientState, ComponentFixture, bytes, parsed, platform, term } from './support/component-fixture.js'
 import { partial } from './support/partial.js'

@@ -5,7 +5,7 @@
 import { asEpoch, asPublisherId, asServerId, EntryRun } from '@jwp/protocol'
 import test from 'ava'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
-import { Quarantine } from '#dist/core/replication/log/quarantine.js'
+import { Quarantine } from '#dist/core/replication/merging/quarantine.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { nodePlatform } from '#dist/shell/platform.js'
 import { partial } from './support/partial.js'

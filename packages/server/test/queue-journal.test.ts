@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asPublisherId, pendingIn, pendingRuns, type NumberRange } from '@jwp/protocol'
 import fc from 'fast-check'
-import { QueueJournal } from '#dist/core/replication/storage/queue-journal.js'
+import { QueueJournal } from '#dist/core/replication/log/queue-journal.js'
 import { namesIn } from './support/component-fixture.js'
 import { keyOf, runOf, span } from './support/random-runs.js'
 

@@ -9,10 +9,10 @@ import {
   type LogRun,
   type PendingEntry,
 } from '@jwp/protocol'
-import { WallClock } from '#dist/core/replication/log/wall-clock.js'
-import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
-import { Sequencer } from '#dist/core/replication/log/sequencer.js'
-import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
+import { WallClock } from '#dist/core/replication/time/wall-clock.js'
+import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
+import { Sequencer } from '#dist/core/replication/pipeline/sequencer.js'
+import { reserveMs } from '#dist/core/replication/time/timestamp-reserve.js'
 import {
   bytes,
   clock,

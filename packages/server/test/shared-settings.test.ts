@@ -1,6 +1,6 @@
 import { serverOptions } from '@jwp/server/options'
 import test from 'ava'
-import { settingMismatches } from '#dist/core/replication/tree/setting-mismatches.js'
+import { settingMismatches } from '#dist/core/replication/joining/setting-mismatches.js'
 import { sharedSettings } from '#dist/shell/shared-settings.js'
 import { serve } from './support/server-under-test.js'
 

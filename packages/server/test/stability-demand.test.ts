@@ -3,7 +3,7 @@
  * root with the message, and the root sends the awaited log index back down with the log.
  */
 import test from 'ava'
-import { StabilityDemand } from '#dist/core/replication/log/stability-demand.js'
+import { StabilityDemand } from '#dist/core/replication/commit/stability-demand.js'
 
 test('a client\'s wait for an "everywhere" acknowledgement is reported to the parent once', (t) => {
   const demand = new StabilityDemand()

@@ -1,7 +1,7 @@
 /** Unit tests of `Truncation`: removing entries from the log, notifying components, and requeueing. */
 import test from 'ava'
 import { asPublisherId, EntryRun, type LogRun } from '@jwp/protocol'
-import { Truncation } from '#dist/core/replication/log/truncation.js'
+import { Truncation } from '#dist/core/replication/pipeline/truncation.js'
 import {
   bytes,
   effectsOf,

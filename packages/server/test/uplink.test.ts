@@ -2,9 +2,9 @@
 import test from 'ava'
 import type { LinkId, PendingEntry, PublisherId } from '@jwp/protocol'
 import { asPublisherId, EntryRun, pendingRuns } from '@jwp/protocol'
-import { BatchReceipts } from '#dist/core/replication/log/batch-receipts.js'
-import { StabilityDemand } from '#dist/core/replication/log/stability-demand.js'
-import { Uplink } from '#dist/core/replication/log/uplink.js'
+import { BatchReceipts } from '#dist/core/replication/pipeline/batch-receipts.js'
+import { StabilityDemand } from '#dist/core/replication/commit/stability-demand.js'
+import { Uplink } from '#dist/core/replication/pipeline/uplink.js'
 import {
   effectsOf,
   ComponentFixture,

@@ -9,7 +9,7 @@ import type {
   StoredBase,
   StoredState,
   Tables,
-} from './replication/storage/store-change.js'
+} from './replication/log/store-change.js'
 
 export const nothingStored: StoredState = {
   base: { index: 0, lineage: [], lastTimestamp: 0, marks: [], others: [], ...tablesFrom(() => []) },

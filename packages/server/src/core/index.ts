@@ -3,9 +3,9 @@
  * create a `ServerCore` from `ServerOptions`, give it each `ServerInput`, and carry out each `ServerEffect`.
  */
 export { applyChange, nothingStored } from './apply-change.js'
-export type { BaseAdvance, StoreChange, StoredBase, StoredState } from './replication/storage/store-change.js'
-export type { LogStore, StoredBlock } from './replication/storage/log-store.js'
-export { MemoryLogStore } from './replication/storage/memory-log-store.js'
+export type { BaseAdvance, StoreChange, StoredBase, StoredState } from './replication/log/store-change.js'
+export type { LogStore, StoredBlock } from './replication/log/log-store.js'
+export { MemoryLogStore } from './replication/log/memory-log-store.js'
 export type { ServerEffect, ServerEffectOf, ServerEffectType, ServerEvent } from './effects.js'
 export type { ServerFigures } from './figures.js'
 export type { ServerInput, ServerInputOf, ServerInputType } from './inputs.js'

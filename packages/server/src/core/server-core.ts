@@ -14,7 +14,7 @@ import {
   type ServerStatus,
 } from '@jwp/protocol'
 import { backupMessages, type Backup } from './replication/backup/backup-messages.js'
-import { LogUnreadable } from './replication/storage/log-store.js'
+import { LogUnreadable } from './replication/log/log-store.js'
 import type { ServerEffect } from './effects.js'
 import { figuresOf, type ServerFigures } from './figures.js'
 import type { ServerInput, ServerInputOf } from './inputs.js'

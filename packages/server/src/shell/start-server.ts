@@ -40,7 +40,7 @@ import { SecretHashing } from './secret-hashing.js'
 import { ServerCertificates } from './server-certificates.js'
 import { ServerLog } from './server-log.js'
 import type { Renewal, ServerProcessOptions } from './server-process-options.js'
-import type { StopCode } from '../core/replication/tree/stop-code.js'
+import type { StopCode } from '../core/replication/election/stop-code.js'
 
 export interface RunningServer {
   /** The server's advertised address. */

@@ -1,8 +1,8 @@
 /** The effects that replication asks the shell to execute. */
 import type { Address, ClockAddress, LinkId, ServerMessage, Timestamp } from '@jwp/protocol'
 import type { RecordWrite } from '@jwp/protocol/internal'
-import type { StoreChange } from './storage/store-change.js'
-import type { StopCode } from './tree/stop-code.js'
+import type { StoreChange } from './log/store-change.js'
+import type { StopCode } from './election/stop-code.js'
 
 export type ReplicationEffect =
   /**

@@ -18,8 +18,8 @@ import type {
 import type { Steps } from '../base/turn-budget.js'
 import type { LogFollower } from './log/log-follower.js'
 import type { LogProjection, Restart } from './log/log-projection.js'
-import type { TableChanges, Tables } from './storage/store-change.js'
-import type { LinkOwner } from './tree/link-owner.js'
+import type { TableChanges, Tables } from './log/store-change.js'
+import type { LinkOwner } from './links/link-owner.js'
 import type { TreeListener } from './tree/tree-listener.js'
 
 /** Returns the entries that would restore those of some recorded revocations that the tables no longer have. */

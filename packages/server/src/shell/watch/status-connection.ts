@@ -12,7 +12,7 @@ import {
 import type { DialAttempt, DialTls } from '@jwp/lines'
 import { briefLookupWaitMs, hostNames } from '@jwp/lines/internal'
 import { dialLink, type Link } from '@jwp/transport'
-import { denialCode } from '../../core/replication/tree/stop-code.js'
+import { denialCode } from '../../core/replication/election/stop-code.js'
 import { isQueryResult, offersQueries, type QueryMessage } from './link-queries.js'
 import { NoStatus } from './no-status.js'
 import type { StatusTarget } from './walk-network.js'

@@ -5,7 +5,7 @@
 import type { Mutant } from './mutant.js'
 
 const everyHeirTakesOver = {
-  file: 'server/dist/core/replication/tree/election.js',
+  file: 'server/dist/core/replication/election/election.js',
   from: 'isBetterPosition(answer.position, own)',
   to: '!wasHeir && isBetterPosition(answer.position, own)',
   breaks: 'I3 one order',
@@ -22,7 +22,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   {
     title:
       'when a partition heals, acknowledged messages that are still in the log are declared lost instead of being appended again',
-    file: 'server/dist/core/replication/log/truncation.js',
+    file: 'server/dist/core/replication/pipeline/truncation.js',
     from: 'return this.#requeue(this.#withOutcomes(removed, isAnyCommitted));',
     to: `const messages = removedApplied.filter(({ kind }) => kind === 'activity');
       const lost = new Map(messages.map(({ publisher, lastN }) => [publisher, lastN]));
@@ -32,14 +32,14 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'the log drops entries at three quarters of the retention age',
-    file: 'server/dist/core/replication/log/retention.js',
+    file: 'server/dist/core/replication/pipeline/retention.js',
     from: 'oldUpTo: this.#ages.lastOlderThan(retentionMs)',
     to: 'oldUpTo: this.#ages.lastOlderThan(0.75 * retentionMs)',
     breaks: 'nothing is dropped before its time',
   },
   {
     title: 'the log drops entries at nine tenths of the retention size',
-    file: 'server/dist/core/replication/log/retention.js',
+    file: 'server/dist/core/replication/pipeline/retention.js',
     from: 'bytes <= options.limits.retentionBytes',
     to: 'bytes <= 0.9 * options.limits.retentionBytes',
     breaks: 'nothing is dropped before its time',
@@ -55,7 +55,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'after a brief outage, a server becomes root without waiting for the other servers to return',
-    file: 'server/dist/core/replication/tree/election.js',
+    file: 'server/dist/core/replication/election/election.js',
     from: 'if (ageMs > waitMs)',
     to: 'if (allGone && freshAloneMs === 0 || ageMs > waitMs)',
     breaks: 'I3 one order',
@@ -70,7 +70,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'an empty server founds a cluster without waiting for its parent',
-    file: 'server/dist/core/replication/tree/election.js',
+    file: 'server/dist/core/replication/election/election.js',
     from: ' + freshAloneMs;',
     to: ';',
     breaks: 'I3 one order',
@@ -78,7 +78,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   {
     title:
       'a message is acknowledged as replicated ("held") while only one server has it, between a partition and a second crash',
-    file: 'server/dist/core/replication/log/uplink.js',
+    file: 'server/dist/core/replication/pipeline/uplink.js',
     from: 'this.needs.wallClock.published(run.publisher, run.firstN);',
     to: 'this.needs.wallClock.published(run.publisher, run.firstN); this.needs.host.publishers.held([run.publisher, run.firstN, run.count]);',
     breaks: 'held messages survive',

@@ -193,7 +193,7 @@ export const mqttMutants: readonly Mutant[] = [
   },
   {
     title: 'MQTT: an isolated server drops its log by age, so the merge ends sessions at the other servers',
-    file: 'server/dist/core/replication/log/retention.js',
+    file: 'server/dist/core/replication/pipeline/retention.js',
     from: 'keepsLog ? nothingOld : old',
     to: 'old',
     breaks: 'an MQTT session is resumed',

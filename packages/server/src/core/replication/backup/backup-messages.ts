@@ -14,7 +14,12 @@ import {
 } from '@jwp/protocol'
 import { mapInSteps } from '../../base/in-steps.js'
 import { finish, SharedSteps, type Steps } from '../../base/turn-budget.js'
-import { baseSnapshot, SnapshotParts, type BaseSnapshotNeeds, type Snapshot } from '../log/snapshot-parts.js'
+import {
+  baseSnapshot,
+  SnapshotParts,
+  type BaseSnapshotNeeds,
+  type Snapshot,
+} from '../pipeline/snapshot-parts.js'
 import type { TreeParts } from '../parts.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>

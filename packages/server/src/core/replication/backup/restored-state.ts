@@ -11,9 +11,9 @@ import {
   type ServerMessage,
 } from '@jwp/protocol'
 import { Log, LogGap } from '../log/log.js'
-import { SnapshotIntake } from '../log/snapshot-intake.js'
-import type { Snapshot } from '../log/snapshot-parts.js'
-import type { StoredState } from '../storage/store-change.js'
+import { SnapshotIntake } from '../pipeline/snapshot-intake.js'
+import type { Snapshot } from '../pipeline/snapshot-parts.js'
+import type { StoredState } from '../log/store-change.js'
 
 export interface RestoreNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>

@@ -1,6 +1,6 @@
 /** Reads the log's older entries from its store, through an LRU cache of blocks. */
 import type { LogIndex } from '@jwp/protocol'
-import { LogUnreadable, type LogStore, type StoredBlock } from '../storage/log-store.js'
+import { LogUnreadable, type LogStore, type StoredBlock } from './log-store.js'
 import { KeptRuns } from './kept-runs.js'
 import { makesNumbersJump } from './publisher-numbers.js'
 import { sizeOfRun } from './run-size.js'

@@ -3,7 +3,7 @@
  * supplies the list of projections, whose hooks are called in list order. Each implements only the hooks that it needs.
  */
 import type { LogEntry, LogIndex, LogRun, PublisherId } from '@jwp/protocol'
-import type { StoredBase } from '../storage/store-change.js'
+import type { StoredBase } from './store-change.js'
 
 /** Describes a restart of the log from the parent's snapshot or from our own disk. */
 export interface Restart {

@@ -22,7 +22,7 @@ import type {
 } from '@jwp/protocol'
 import { commonPrefix, cutLineage, epochNumber, lineageEnd } from '@jwp/protocol'
 import { uniformRuns } from '@jwp/protocol/internal'
-import type { LogCacheLimits, LogStore } from '../storage/log-store.js'
+import type { LogCacheLimits, LogStore } from './log-store.js'
 import { ActivityCount } from './activity-count.js'
 import { LogCopy } from './log-copy.js'
 import { makesNumbersJump, PublisherNumbers, type DroppedBranch } from './publisher-numbers.js'

@@ -7,7 +7,7 @@
  * Invariant: no entry is in both the log and the queue.
  */
 import { RunTable, type EntryKind, type EntryRun, type PendingEntry, type PublisherId } from '@jwp/protocol'
-import type { QueueJournal } from '../storage/queue-journal.js'
+import type { QueueJournal } from './queue-journal.js'
 import { OpenRuns } from './open-runs.js'
 
 export class OutboundQueue {

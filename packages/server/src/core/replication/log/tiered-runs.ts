@@ -3,7 +3,7 @@
  * before it changes anything, so a failed read leaves the log intact.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
-import { defaultLogCache, type LogCacheLimits, type LogStore } from '../storage/log-store.js'
+import { defaultLogCache, type LogCacheLimits, type LogStore } from './log-store.js'
 import { ColdBlocks } from './cold-blocks.js'
 import { KeptRuns } from './kept-runs.js'
 import { sizeOfRun } from './run-size.js'

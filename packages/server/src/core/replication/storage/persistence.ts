@@ -11,9 +11,9 @@ import { countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
 import type { LogFollower } from '../log/log-follower.js'
 import { entryOverheadBytes, sizeOfRun } from '../log/run-size.js'
-import type { LogStore } from './log-store.js'
-import { QueueJournal } from './queue-journal.js'
-import type { BaseAdvance, StoreChange, StoredBase, StoredState, StrictState } from './store-change.js'
+import type { LogStore } from '../log/log-store.js'
+import { QueueJournal } from '../log/queue-journal.js'
+import type { BaseAdvance, StoreChange, StoredBase, StoredState, StrictState } from '../log/store-change.js'
 import type { TreeParts } from '../parts.js'
 
 /** Above this many unwritten bytes, publishers are backpressured and a root stops sequencing. */

@@ -11,10 +11,10 @@ import {
   type RecordWrite,
   type Standing,
 } from '@jwp/protocol/internal'
-import { isSameClock } from '../log/clock-choice.js'
-import { ClockTimeout } from '../log/clock-timeout.js'
+import { isSameClock } from '../time/clock-choice.js'
+import { ClockTimeout } from '../time/clock-timeout.js'
 import type { LogParts } from '../log/parts.js'
-import type { StrictState } from '../storage/store-change.js'
+import type { StrictState } from '../log/store-change.js'
 import { ClockSurvey } from './clock-survey.js'
 import { RecordRequest, type RecordClock, type RecordRequestNeeds } from './record-request.js'
 

@@ -7,7 +7,7 @@
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
 import type { LogParts } from '../log/parts.js'
-import type { Candidate } from '../tree/parent-poll.js'
+import type { Candidate } from '../election/poll.js'
 import type { Arbiter } from './arbiter.js'
 import type { MemberSet } from './member-set.js'
 

@@ -4,7 +4,7 @@
  */
 import type { ClockAddress } from '@jwp/protocol'
 import type { EtcdMembers, RecordResult, StrictStatus } from '@jwp/protocol/internal'
-import { isSameClock } from '../log/clock-choice.js'
+import { isSameClock } from '../time/clock-choice.js'
 import type { LogParts } from '../log/parts.js'
 
 /** The least time between surveys, which is also the time that a clock has for its answer. */

@@ -5,7 +5,7 @@
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
-import type { InSyncChildren } from '../log/in-sync-children.js'
+import type { InSyncChildren } from '../commit/in-sync-children.js'
 import type { LogParts } from '../log/parts.js'
 import type { Arbiter } from './arbiter.js'
 

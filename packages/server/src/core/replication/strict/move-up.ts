@@ -6,8 +6,8 @@
 import type { Address, LinkId, ServerId, ServerMessage } from '@jwp/protocol'
 import type { Standing } from '@jwp/protocol/internal'
 import type { TreeParts } from '../parts.js'
-import type { LinkOwner } from '../tree/link-owner.js'
-import type { PeerLink } from '../tree/link-table.js'
+import type { LinkOwner } from '../links/link-owner.js'
+import type { PeerLink } from '../links/link-table.js'
 
 const reason = 'the root needs more children to fill its in-sync set'
 

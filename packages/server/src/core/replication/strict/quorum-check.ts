@@ -8,9 +8,9 @@
 import type { Address, LinkId, ServerId, ServerMessage, ServerStatus } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
 import type { TreeParts } from '../parts.js'
-import { endpointKey } from '../tree/endpoint-key.js'
-import type { LinkOwner } from '../tree/link-owner.js'
-import type { PeerLink } from '../tree/link-table.js'
+import { endpointKey } from '../links/endpoint-key.js'
+import type { LinkOwner } from '../links/link-owner.js'
+import type { PeerLink } from '../links/link-table.js'
 
 /** How many servers are asked beyond `--min-in-sync`. */
 const maxSpares = 16

@@ -5,9 +5,9 @@
  */
 import type { ClockAddress } from '@jwp/protocol'
 import type { RecordWrite } from '@jwp/protocol/internal'
-import type { ClockTimeout } from '../log/clock-timeout.js'
+import type { ClockTimeout } from '../time/clock-timeout.js'
 import type { LogParts } from '../log/parts.js'
-import type { StrictState } from '../storage/store-change.js'
+import type { StrictState } from '../log/store-change.js'
 
 export interface RecordClock {
   readonly address: ClockAddress

@@ -2,7 +2,7 @@
 import { epochNumber, serverNameOf, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
-import type { InSyncChildren } from '../log/in-sync-children.js'
+import type { InSyncChildren } from '../commit/in-sync-children.js'
 import type { LogParts } from '../log/parts.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import { Arbiter, type RecordAnswer } from './arbiter.js'

@@ -6,9 +6,9 @@
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
 import type { LogParts } from '../log/parts.js'
-import type { Verdict } from '../tree/election.js'
-import type { Candidate } from '../tree/parent-poll.js'
-import { isBetterPosition } from '../tree/position.js'
+import type { Verdict } from '../election/election.js'
+import type { Candidate } from '../election/poll.js'
+import { isBetterPosition } from '../election/position.js'
 import type { Arbiter } from './arbiter.js'
 
 /**

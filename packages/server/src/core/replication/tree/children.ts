@@ -1,7 +1,7 @@
 /** This server's children and their reported subtrees. No other component modifies either. */
 import { type Address, type LinkId, type TreeLevels, levelsOf, maxSampledMembers } from '@jwp/protocol'
 import type { Child } from './child.js'
-import type { LinkTable } from './link-table.js'
+import type { LinkTable } from '../links/link-table.js'
 import type { TreeListener } from './tree-listener.js'
 import type { ReplicationShared } from '../shared.js'
 

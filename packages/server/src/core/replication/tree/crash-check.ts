@@ -5,8 +5,8 @@
 import { serverNameOf, type LinkId, type ServerId } from '@jwp/protocol'
 import type { TurnTime } from '../../base/turn-time.js'
 import type { Deadpool } from './deadpool.js'
-import type { HowLost, LinkOwner } from './link-owner.js'
-import type { LinkTable } from './link-table.js'
+import type { HowLost, LinkOwner } from '../links/link-owner.js'
+import type { LinkTable } from '../links/link-table.js'
 import type { LostServers } from './lost-servers.js'
 
 /** A lost server that has not refused a probe is dialled again after this time. */

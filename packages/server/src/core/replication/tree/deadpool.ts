@@ -5,7 +5,7 @@
 import { type Address, type Ancestor, sameEndpoint } from '@jwp/protocol'
 import type { Children } from './children.js'
 import { Contacts } from './contacts.js'
-import { endpointKey } from './endpoint-key.js'
+import { endpointKey } from '../links/endpoint-key.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
 import type { ReplicationShared } from '../shared.js'
 

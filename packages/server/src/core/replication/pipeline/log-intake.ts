@@ -1,0 +1,147 @@
+/** Appends the log received from the parent, and acknowledges it. */
+import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
+import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { LogFollower } from '../log/log-follower.js'
+import type { SessionExpiry } from '../publishers/publisher-expiry.js'
+import type { Truncation } from './truncation.js'
+import type { Uplink } from './uplink.js'
+import type { LogParts } from '../log/parts.js'
+
+export interface LogIntakeNeeds extends LogParts {
+  readonly truncation: Pick<Truncation, 'truncateTo' | 'replaced'>
+  readonly uplink: Pick<Uplink, 'again' | 'held'>
+  readonly quarantine: { readonly isOn: boolean }
+  readonly expiry: Pick<SessionExpiry, 'appended'>
+  /** Called when log entries arrive from the parent. @throws RangeError when a snapshot must come first */
+  readonly onLogBegins: () => void
+}
+
+export class LogIntake implements TreeListener, LogFollower {
+  /** The next ACK to the parent: this log equals the parent's up to here. */
+  #dueAck: LogIndex | undefined
+  /** Acknowledgements that wait for the disk, oldest first. */
+  #unstoredAcks: { index: LogIndex }[] = []
+  /**
+   * How many previously logged messages the current LOG has replaced with different messages under the same sequence
+   * numbers.
+   */
+  #replaced = 0
+
+  constructor(private readonly needs: LogIntakeNeeds) {}
+
+  /**
+   * If the new parent is the root, acknowledges our log at once. That is skipped if the logs diverge before our oldest
+   * entry, since a snapshot must come first.
+   */
+  parentFound({ answer, common }: ParentFound): void {
+    if (answer.path.length === 1 && common >= this.needs.log.base) this.acknowledgeAll()
+  }
+
+  parentLost(): void {
+    this.#dueAck = undefined
+    this.#unstoredAcks = []
+  }
+
+  /** Pending acknowledgements must not cover truncated entries. */
+  truncateTo(end: LogIndex): void {
+    for (const ack of this.#unstoredAcks) ack.index = Math.min(ack.index, end)
+  }
+
+  restartAt(): void {
+    // Nothing to do: the snapshot includes everything that was acknowledged.
+  }
+
+  /** @throws RangeError or LogGap when it does not continue our log */
+  received(message: ServerMessageOf<'LOG'>): void {
+    const { log, commit, truncation, uplink, stable, demand, onLogBegins } = this.needs
+    onLogBegins()
+    if (message.from < 1) throw new RangeError('LOG begins before the first entry')
+    if (message.from > log.last + 1)
+      throw new RangeError(`LOG begins at ${message.from}, ours ends at ${log.last}`)
+    const truncated: EntryRun[] = []
+    let index = message.from
+    for (const run of message.runs) {
+      this.#reconcile(index, run, truncated)
+      index += run.count
+    }
+    // Stale entries at the end of our log are normally truncated when conflicting ones arrive. In an idle cluster none
+    // arrive, so the parent requests the truncation with `cut`.
+    if (message.cut === true && message.runs.length === 0)
+      truncated.push(...truncation.truncateTo(message.from - 1))
+    if (truncated.length > 0) uplink.again(truncated)
+    this.#reportReplaced()
+    commit.learned(message.commit)
+    if (message.held !== undefined) uplink.held(message.held)
+    if (message.everywhere !== undefined) stable.moveTo(message.everywhere)
+    if (message.prompt === true) demand.learned(index - 1)
+    if (message.ack && message.runs.length > 0) this.#dueAck = index - 1
+  }
+
+  /**
+   * Acknowledges our whole log without waiting for new entries. Call it when the parent is the root and our log is a
+   * prefix of the root's. In an idle cluster, this server would otherwise not count as in sync until the next message,
+   * and could replace a failed root only after the whole grace period.
+   */
+  acknowledgeAll(): void {
+    this.#dueAck = this.needs.log.last
+  }
+
+  /** End of a turn: sends the due ACK once the entries are on our disk. */
+  acknowledge(): void {
+    if (this.#dueAck === undefined || this.needs.role.parentLink === undefined) return
+    const ack = { index: this.#dueAck }
+    this.#dueAck = undefined
+    this.#unstoredAcks.push(ack)
+    this.needs.persistence.onceStored(() => {
+      // The parent has changed, so this acknowledgement is obsolete.
+      if (this.#unstoredAcks[0] !== ack) return
+      this.#unstoredAcks.shift()
+      this.needs.links.send(this.needs.role.parentLink!, { type: 'ACK', index: ack.index })
+    })
+  }
+
+  #reportReplaced(): void {
+    if (this.#replaced > 0) this.needs.outbox.report({ event: 'messages-replaced', count: this.#replaced })
+    this.#replaced = 0
+  }
+
+  #reconcile(first: LogIndex, run: LogRun, truncated: EntryRun[]): void {
+    const { log, truncation } = this.needs
+    let index = first
+    const end = first + run.count
+    while (index < end && index <= log.last && log.epochAt(index) === run.epoch) index++
+    if (index === end) return
+    if (index <= log.last) {
+      if (index <= log.base) throw new RangeError(`LOG changes entry ${index}, which all servers had applied`)
+      for (const removed of truncation.truncateTo(index - 1)) truncated.push(removed)
+    }
+    this.#append(run.slice(index - first))
+  }
+
+  #append(run: LogRun): void {
+    const { log, queue, terms, expiry, wallClock } = this.needs
+    log.append(run)
+    expiry.appended(run)
+    wallClock.received(run)
+    terms.saw(log.lastEpochNumber)
+    for (let k = 0; k < run.count && queue.size > 0;) k = this.#dequeue(run, k)
+    if (run.kind !== 'skip') return
+    for (let k = 0; k < run.count; k++)
+      for (const [publisher, n] of log.marksOf(run.pendingAt(k))) queue.removeUpTo(publisher, n)
+  }
+
+  /**
+   * Removes from the outbound queue one publisher's consecutive entries, starting at offset `from` of the run.
+   * @returns the offset at which they end
+   */
+  #dequeue(run: LogRun, from: number): number {
+    const { queue, truncation, quarantine, host } = this.needs
+    const end = publisherEnd(run, from)
+    const queued = queue.take(publisherAt(run, from), numberAt(run, from), end - from)
+    if (quarantine.isOn) host.screening.overtaken(queued, run)
+    else if (queued.some(({ hadPlace }) => hadPlace))
+      this.#replaced += truncation.replaced(queued, run.slice(from, end))
+    return end
+  }
+}

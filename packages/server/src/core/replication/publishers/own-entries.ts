@@ -1,0 +1,161 @@
+/**
+ * Entries with this server as publisher: the messages of clients that do not number their own, and the server's own
+ * entries, such as registrations, logins and no-ops. The server numbers them, which preserves their arrival order.
+ */
+import {
+  type EntryKind,
+  type FinishedLines,
+  type LogEntry,
+  type LogIndex,
+  type PendingEntry,
+  type PublisherId,
+  type PublisherMark,
+  type TopicStretch,
+  asPublisherId,
+  EntryRun,
+} from '@jwp/protocol'
+import { runsOfLines } from '@jwp/protocol/internal'
+import type { LogProjection } from '../log/log-projection.js'
+import type { DroppedBranch, restoring } from '../log/publisher-numbers.js'
+import type { TreeParts } from '../parts.js'
+
+/**
+ * The most publishers per `skip` entry. At about 100 bytes each, this keeps the entry near the maximum message size.
+ */
+const maxMarksPerEntry = 1_000
+
+type Message = Pick<PendingEntry, 'body' | 'retain' | 'topic'>
+
+/** Called once, when the entry is applied here for the first time. */
+export type WhenApplied = (index: LogIndex) => void
+
+export interface OwnEntriesNeeds extends Pick<TreeParts, 'log' | 'platform' | 'random' | 'self'> {
+  /**
+   * Queues a batch of entries for the log. Returns false, with no effect, if any of their sequence numbers is already
+   * used.
+   */
+  readonly publish: (run: EntryRun) => boolean
+  /** Like `publish`, for a single message. */
+  readonly publishMessage: (publisher: PublisherId, n: number, message: Message) => boolean
+  /** Called when this server's entries about its users turn out to be missing from the log. */
+  readonly onForgotten: () => void
+}
+
+export class OwnEntries implements LogProjection {
+  #count = 0
+  /** The number and topic of the last message from `publishActivity`. */
+  #lastMessageN = -1
+  #lastTopic: string | undefined
+  readonly #waiting = new Map<number, WhenApplied>()
+
+  constructor(private readonly needs: OwnEntriesNeeds) {}
+
+  /**
+   * @param whenApplied not supported for activities
+   * @returns the entry's number
+   */
+  publish(kind: EntryKind, body: Uint8Array, whenApplied?: WhenApplied): number {
+    const n = this.#publish({ kind, body })
+    if (whenApplied !== undefined) this.#waiting.set(n, whenApplied)
+    return n
+  }
+
+  publishJson(kind: EntryKind, body: object, whenApplied?: WhenApplied): void {
+    this.publish(kind, this.needs.platform.encodeUtf8(JSON.stringify(body)), whenApplied)
+  }
+
+  /** @returns the entry's number */
+  publishActivity(message: Message): number {
+    const { self, publishMessage } = this.needs
+    let n = ++this.#count
+    // Skip numbers that are already taken, as in `#publish`.
+    while (!publishMessage(self.publisher, n, message)) n = ++this.#count
+    this.#lastTopic = message.topic
+    return (this.#lastMessageN = n)
+  }
+
+  /**
+   * Whether a message to this topic might be batched with this server's previous entry. If false, it begins a new batch
+   * at every server.
+   */
+  mayContinueRun(topic: string | undefined): boolean {
+    return this.#lastMessageN !== this.#count || this.#lastTopic === topic
+  }
+
+  /** Publishes a batch of messages. @param topics must give a topic for every message */
+  publishLines(lines: FinishedLines, topics: readonly TopicStretch[]): void {
+    const { self, publish } = this.needs
+    for (const run of runsOfLines(self.publisher, this.#count + 1, lines, topics))
+      if (run.firstN === this.#count + 1 && publish(run)) this.#count = run.lastN
+      else for (let k = 0; k < run.count; k++) this.publishActivity(run.pendingAt(k))
+  }
+
+  /**
+   * Publishes `skip` entries, which advance publishers' sequence numbers past a gap. Each uses a fresh publisher id,
+   * since an entry under this server's own id could itself be stuck behind a gap.
+   */
+  skip(marks: readonly PublisherMark[], origin?: DroppedBranch | typeof restoring): void {
+    const { platform, publish } = this.needs
+    for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
+      const some = marks.slice(from, from + maxMarksPerEntry)
+      const body = platform.encodeUtf8(JSON.stringify(origin === undefined ? some : [...some, origin]))
+      publish(this.apart([{ kind: 'skip', body }])[0]!)
+    }
+  }
+
+  /** Numbers these entries under a fresh publisher id, so that they need not wait for this server's earlier ones. */
+  apart(entries: readonly Pick<PendingEntry, 'body' | 'kind'>[]): EntryRun[] {
+    const { self, random } = this.needs
+    const publisher = asPublisherId(`${self.id}/${random.below(2 ** 31).toString(36)}`)
+    return entries.map((entry, k) => EntryRun.of({ publisher, n: k + 1, ...entry }))
+  }
+
+  /**
+   * After a snapshot, runs the callbacks of this server's entries that it covers, since `apply` will never see those
+   * entries.
+   */
+  endRestart(index: LogIndex): void {
+    const { log, self } = this.needs
+    this.#passed(log.lastNumber(self.publisher), index)
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    if (entry.kind === 'skip') return this.#skipped(entry, index)
+    if (entry.publisher !== this.needs.self.publisher) return
+    const whenApplied = this.#waiting.get(entry.n)
+    this.#waiting.delete(entry.n)
+    whenApplied?.(index)
+  }
+
+  /**
+   * Handles a `skip` entry for entries of this server that were lost in a merge: runs their callbacks, and has the
+   * broker republish its users' state.
+   */
+  #skipped(entry: LogEntry, index: LogIndex): void {
+    const { log, self, onForgotten } = this.needs
+    for (const [publisher, last] of log.marksOf(entry)) {
+      if (publisher !== self.publisher) continue
+      this.#passed(last, index)
+      onForgotten()
+    }
+  }
+
+  /**
+   * Publishes the entry under this server's next free sequence number. Numbers that another process has used under the
+   * same server id are skipped, or the entry would be dropped as a duplicate.
+   */
+  #publish(entry: Omit<PendingEntry, 'publisher' | 'n'>): number {
+    const { self, publish } = this.needs
+    let n = ++this.#count
+    while (!publish(EntryRun.of({ publisher: self.publisher, n, ...entry }))) n = ++this.#count
+    return n
+  }
+
+  #passed(last: number, index: LogIndex): void {
+    for (const [n, whenApplied] of [...this.#waiting]) {
+      if (n > last) continue
+      this.#waiting.delete(n)
+      whenApplied(index)
+    }
+  }
+}
