@@ -1,10 +1,14 @@
-/** In the server's core, imports point down: between its layers, and between the folders of the broker. */
+/** In the server's core, imports point down: between its layers, and between the folders of each. */
 import test from 'ava'
 import { importsOf, readPackages, resolveRelative } from './support/source-files.js'
 
 const core = 'packages/server/src/core/'
 /** The layers, lowest first. Files directly in core/ assemble the layers, and so rank above all of them. */
 const layers = ['flags', 'base', 'replication', 'broker', 'protocols']
+const replicationFolders = [
+  ...['links', 'log', 'tree', 'commit', 'time', 'levels', 'storage', 'publishers', 'pipeline', 'election'],
+  ...['joining', 'strict', 'merging', 'dispatch', 'backup'],
+]
 const brokerFolders = [
   ...['common', 'quotas', 'sessions', 'accounts', 'acl', 'retention', 'durable', 'presence', 'mqtt-sessions'],
   ...[
@@ -45,6 +49,7 @@ const shown = (pairs: string[][]): string[] => pairs.map(([from, to]) => `${from
 
 for (const [root, order] of [
   ['', layers],
+  ['replication/', replicationFolders],
   ['broker/', brokerFolders],
   ['broker/history/', historyFolders],
 ] as const)
@@ -61,6 +66,12 @@ for (const [root, order] of [
     )
     t.deepEqual(shown(inside.filter(([from, to]) => heightOf(to!) > heightOf(from!))), [])
   })
+
+test('merging/ does not import strict/, so that neither needs the other', (t) => {
+  const own = imports.filter(([from]) => from!.startsWith('replication/merging/'))
+  t.true(own.length > 0)
+  t.deepEqual(shown(own.filter(([, to]) => to!.startsWith('replication/strict/'))), [])
+})
 
 test('the broker sees replication only through services.ts and host.ts', (t) => {
   const reaching = imports.filter(

@@ -68,7 +68,7 @@ test('all clocks are asked for the record if one is slow, and the one that answe
   fixture.answer('c')
   fixture.arbiter.refresh(0)
   t.is(fixture.story, 'a@0 b@100 c@100 c@110')
-  t.is(fixture.arbiter.trouble, undefined)
+  t.is(fixture.arbiter.fault, undefined)
 })
 
 test('a clock that has failed is asked again while another is silent, and its report becomes the trouble', (t) => {
@@ -77,9 +77,9 @@ test('a clock that has failed is asked again while another is silent, and its re
   fixture.answer('a', 'no leader')
   fixture.advanceTo(399)
   t.is(fixture.story, 'a@0 b@0 c@0 a@250')
-  t.is(fixture.arbiter.trouble, undefined)
+  t.is(fixture.arbiter.fault, undefined)
   fixture.advanceTo(400)
-  t.is(fixture.arbiter.trouble, 'cannot use the record at the clock a:3779: no leader')
+  t.is(fixture.arbiter.fault, 'cannot use the record at the clock a:3779: no leader')
 })
 
 test('a server that has found a parent does not repeat its write of the record', (t) => {

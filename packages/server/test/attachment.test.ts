@@ -48,7 +48,9 @@ class Fixture extends ComponentFixture {
           this.calls.push(left === undefined ? 'search' : `search without ${left.name}`),
         end: (keep: LinkId | undefined) => this.calls.push(`end the search, keep ${keep}`),
         lost: (link: LinkId, how: string, why: string) => this.calls.push(`attempt ${link} ${how}: ${why}`),
-        backOff: () => this.calls.push('back off'),
+      },
+      backoff: {
+        foundCycle: () => this.calls.push('back off'),
         stayed: (forMs: number) => this.calls.push(`stayed ${forMs} ms`),
       },
       joinRequests: { orphaned: () => this.calls.push('answer who asked us') },
@@ -62,7 +64,7 @@ class Fixture extends ComponentFixture {
         },
         parentLost: () => this.calls.push('parent lost'),
       },
-      onMergeLost: (link: LinkId) => this.calls.push(`merge over ${link} is over`),
+      forks: { mergeFailed: (link: LinkId) => this.calls.push(`merge over ${link} is over`) },
     }),
   )
 

@@ -3,7 +3,8 @@ import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { asLinkId } from '@jwp/protocol'
 import { defaultLimits } from '@jwp/server/core'
-import { Commit } from '#dist/core/replication/commit/commit.js'
+import { DefaultRule, type DefaultRuleNeeds } from '#dist/core/replication/commit/default-rule.js'
+import { Commit, type CommitNeeds } from '#dist/core/replication/commit/commit.js'
 import { entryOverheadBytes } from '#dist/core/replication/log/log.js'
 import { ComponentFixture } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
@@ -20,8 +21,11 @@ class Fixture extends ComponentFixture {
   inSync = true
   readonly acks: (readonly [LinkId, number, number])[] = []
   readonly count = { count: 0 }
-  readonly commit = new Commit(
-    partial({
+  readonly commit = this.#createCommit()
+
+  #createCommit(): Commit {
+    const stored = (): number => this.stored
+    const needs = partial<CommitNeeds & DefaultRuleNeeds>({
       ...{ log: this.log, role: this.role, children: this.count },
       // With this retention, a child counts as nearly caught up when it lacks at most three entries.
       options: { limits: { ...defaultLimits, retentionBytes: 256 * 4 * entryOverheadBytes } },
@@ -32,12 +36,19 @@ class Fixture extends ComponentFixture {
         acknowledgedByAny: () => this.fastest,
         isInSync: () => this.inSync,
         dropLaggards: () => this.dropped++,
-        nextDeadlineMs: () => 77,
+        nextDeadlineMs: () => (this.count.count > 0 ? 77 : undefined),
       },
-      alone: { mayCommitAlone: () => this.isAlone, certainAtMs: () => 2_000 },
-      storedIndex: () => this.stored,
-    }),
-  )
+      aloneCheck: { mayCommitAlone: () => this.isAlone, certainAtMs: () => 2_000 },
+      persistence: {
+        get storedIndex() {
+          return stored()
+        },
+      },
+    })
+    const commit = new Commit(needs)
+    Object.assign(needs, { commit, commitRule: new DefaultRule(needs) })
+    return commit
+  }
 
   advanceTo(): number {
     this.commit.advance()

@@ -169,7 +169,7 @@ test('an election winner concludes that it is the only running server only if al
 test("an unrelated server that alternates between dead and unreachable does not delay the election of the root's successor", (t) => {
   const picture = (c: PollAnswer): string | undefined => {
     const verdict = judgePoll(facts({ r: gone, h: gone, i: gone, c }))
-    return verdict.is === 'take-over' ? verdict.picture : undefined
+    return verdict.is === 'take-over' ? verdict.fingerprint : undefined
   }
   t.is(picture(gone), picture({ is: 'unreachable' }))
 })

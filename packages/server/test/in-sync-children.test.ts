@@ -15,9 +15,9 @@ class Fixture extends ComponentFixture {
   changes = 0
   readonly inSync = new InSyncChildren({
     ...{ time: this.time, options: this.options, role: this.role },
-    sentTo: (link: LinkId) => this.sent.get(link) ?? 100,
-    isDraining: (link: LinkId) => this.draining.has(link),
-    onHeirsChanged: () => this.changes++,
+    downlink: { sentTo: (link: LinkId) => this.sent.get(link) ?? 100 },
+    children: { isDraining: (link: LinkId) => this.draining.has(link) },
+    topology: { announce: () => this.changes++ },
   })
 
   constructor() {

@@ -7,6 +7,7 @@ import {
   type RefusalReason,
   type ServerMessageOf,
 } from '@jwp/protocol'
+import { Merging } from '#dist/core/replication/merging/merging.js'
 import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
 import { ForeignServers } from '#dist/core/replication/links/foreign-servers.js'
 import type { Child } from '#dist/core/replication/tree/child.js'
@@ -49,32 +50,33 @@ class Fixture extends ComponentFixture {
     isMerging: false,
     isJunior: true,
     asked: new Array<Address>(),
-    weAreJuniorTo: (): boolean => this.merging.isJunior,
     askToMerge: (to: Address): void => {
       this.merging.asked.push(to)
     },
   }
-  isSnapshotDue = false
-  logEnd = Infinity
+  readonly snapshotInstall = { isWaiting: false }
+  readonly downlink = { end: Infinity }
   readonly requests = new JoinRequests(
     partial({
-      host: {
-        mergeScreen: { latest: () => undefined },
-        screening: { hasRules: () => false },
-        stamps: { stampForChildren: () => ({}) },
-      },
-      origins: { senior: () => undefined, ageOf: () => undefined },
+      host: { stamps: { stampForChildren: () => ({}) } },
+      forks: new Merging(
+        partial({
+          ...{ options: this.options, otherTrees: this.merging, quarantine: { isOn: false } },
+          host: { mergeScreen: { latest: () => undefined }, screening: { hasRules: () => false } },
+          origins: { senior: () => undefined, ageOf: () => undefined },
+          seniority: { weAreJuniorTo: () => this.merging.isJunior, yieldsTo: () => false },
+        }),
+      ),
       ...{ self: this.self, time: this.time, options: this.options, role: this.role, terms: this.terms },
       ...{ position: this.position, log: this.log, links: this.links, children: this.children },
-      ...{ deadpool: this.deadpool, clocks: this.clocks, merging: this.merging, outbox: this.outbox },
-      unreachable: { yieldsTo: () => false },
+      ...{ deadpool: this.deadpool, clocks: this.clocks, outbox: this.outbox },
       otherClusters: new ForeignServers(),
       ...{ supportedLevels: this.supportedLevels, clusterLevel: this.clusterLevel },
       topology: { pathBelow: () => [{ id: this.self.id, address: this.self.address }], heirs: () => [] },
       treeListeners: { childJoined: (joined) => this.joined.push(joined) },
-      logEnd: () => this.logEnd,
+      downlink: this.downlink,
       stable: { index: 0 },
-      isSnapshotDue: () => this.isSnapshotDue,
+      snapshotInstall: this.snapshotInstall,
     }),
   )
 
@@ -285,7 +287,7 @@ test('a root accepts the join request of a lower-ranked root, but refuses a high
 
 test('a server refuses join requests while it waits for a snapshot', (t) => {
   const fixture = rootFixture()
-  fixture.isSnapshotDue = true
+  fixture.snapshotInstall.isWaiting = true
   fixture.asked(joinRequest('x'))
   t.deepEqual(fixture.answers(), ['busy'])
 })
@@ -325,7 +327,7 @@ test('a joining server gets a snapshot if the common prefix ends before the reta
 test('the log prefix that a joining child is taken to share with its parent ends at the last entry that the parent may replicate', (t) => {
   const fixture = rootFixture()
   fixture.write(['a', 'a', 'a', 'a'])
-  fixture.logEnd = 2
+  fixture.downlink.end = 2
   fixture.asked(joinRequest('x', { lineage: [[term(1), 4]], length: 4 }))
   t.is(fixture.joined[0]?.common, 2)
 })

@@ -1,6 +1,6 @@
 /** When a root raises the feature level by itself. */
 import test from 'ava'
-import { LevelChanges } from '#dist/core/replication/levels/level-changes.js'
+import { LevelGate } from '#dist/core/replication/levels/level-gate.js'
 import { partial } from './support/partial.js'
 
 /**
@@ -10,7 +10,7 @@ import { partial } from './support/partial.js'
 function raisedAtMs(oldest: number): number | undefined {
   const time = { nowMs: 0 }
   let atMs: number | undefined
-  const changes = new LevelChanges(
+  const changes = new LevelGate(
     partial({
       time,
       role: { isRoot: true },

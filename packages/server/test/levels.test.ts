@@ -163,7 +163,13 @@ test('a cluster with a raised feature level refuses older servers, and reports n
 test('a child is disconnected before it would receive an entry that it cannot read', (t) => {
   const components = new ComponentFixture()
   const { children, links, clusterLevel, outbox } = components
-  const guard = new LevelGuard({ children, links, clusterLevel, platform, leaveParent: () => t.fail() })
+  const guard = new LevelGuard({
+    children,
+    links,
+    clusterLevel,
+    platform,
+    attachment: { leaveParent: () => t.fail() },
+  })
   const old = components.openLink('old', 'child')
   const other = components.addChild('new')
   children.add({ link: old, ...ancestor('old'), speaks: 1 }, 1)

@@ -22,7 +22,7 @@ function livenessWithOnePeer(): Fixture {
       partial({
         ...{ time, links, options: components.options, outbox: components.outbox },
         turnChanges: { note: () => undefined },
-        appliedFor: () => 7,
+        stable: { index: 7, appliedBelow: () => 7 },
       }),
     ),
     peer,
@@ -93,7 +93,7 @@ function neighbours(...purposes: readonly ('parent' | 'child')[]) {
     partial({
       ...{ time, links, options, outbox },
       turnChanges: { note: () => undefined },
-      appliedFor: () => 7,
+      stable: { index: 7, appliedBelow: () => 7 },
     }),
   )
   /** Indexes of the neighbours that were sent a heartbeat since the last call. */

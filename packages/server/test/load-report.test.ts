@@ -86,7 +86,7 @@ test("the load report shows why the oldest log entry is still kept: for a user's
       ...{ time: components.time, options: components.options, log: components.log, stable },
       commit: { applied: 3 },
       turnBudget: { spend: () => undefined },
-      unreachable: { check: () => undefined, keepsLog: false },
+      forks: { keepsLog: () => false },
       downlink: { sentToAll: () => Infinity },
       host: {
         publishers: { backpressured: () => 0 },

@@ -28,8 +28,7 @@ class Fixture extends ComponentFixture {
   readonly unstored: (() => void)[] = []
   readonly intake = new LogIntake(
     partial({
-      quarantine: { isOn: false },
-      host: { screening: { overtaken: () => undefined } },
+      forks: { isQuarantined: false },
       ...{ log: this.log, queue: this.queue, terms: this.terms, role: this.role, links: this.links },
       outbox: this.outbox,
       commit: { learned: (index) => this.learned.push(index) },
@@ -49,8 +48,10 @@ class Fixture extends ComponentFixture {
       expiry: { appended: () => undefined },
       wallClock: { received: () => undefined },
       persistence: { onceStored: (then) => this.unstored.push(then) },
-      onLogBegins: () => {
-        if (this.isSnapshotDue) throw new RangeError('a snapshot has to come first')
+      snapshotInstall: {
+        logBegins: () => {
+          if (this.isSnapshotDue) throw new RangeError('a snapshot has to come first')
+        },
       },
     }),
   )

@@ -7,6 +7,7 @@ import { asPublisherId, Random, type LogEntry } from '@jwp/protocol'
 import { Log } from '#dist/core/replication/log/log.js'
 import { OwnEntries } from '#dist/core/replication/publishers/own-entries.js'
 import { bytes, ComponentFixture, platform, term } from './support/component-fixture.js'
+import { partial } from './support/partial.js'
 
 const { self: me, options } = new ComponentFixture()
 const self = me.publisher
@@ -26,9 +27,11 @@ class Fixture {
   constructor() {
     this.own = new OwnEntries({
       ...{ self: me, platform, log: new Log(platform), random: new Random(options.seed) },
-      publish: ({ firstN }) => !this.used.has(firstN),
-      publishMessage: (_publisher, n) => !this.used.has(n),
-      onForgotten: () => void this.wasForgotten++,
+      uplink: {
+        publish: ({ firstN }) => !this.used.has(firstN),
+        publishMessage: (_publisher, n) => !this.used.has(n),
+      },
+      host: partial({ publishers: { ownEntriesLost: () => void this.wasForgotten++ } }),
     })
   }
 

@@ -1,8 +1,10 @@
 /** Unit tests of `ParentSearch`: which servers an orphan polls, which it joins, and when it becomes root itself. */
 import test from 'ava'
 import { notAnHeir, type Address, type LinkId, type Position, type ServerMessageOf } from '@jwp/protocol'
+import { SearchBackoff } from '#dist/core/replication/election/search-backoff.js'
+import { ParentChoice } from '#dist/core/replication/election/parent-choice.js'
+import { ConfiguredParent } from '#dist/core/replication/election/configured-parent.js'
 import { JoinRequestBuilder } from '#dist/core/replication/election/join-request-builder.js'
-import { NamedParent } from '#dist/core/replication/election/named-parent.js'
 import { ParentSearch } from '#dist/core/replication/election/parent-search.js'
 import { PollWindows } from '#dist/core/replication/election/poll-windows.js'
 import type { BecameRoot } from '#dist/core/replication/tree/tree-listener.js'
@@ -54,34 +56,21 @@ class Fixture extends ComponentFixture {
   readonly stops: { readonly exitCode: number; readonly info: string }[] = []
   readonly founded: BecameRoot[] = []
   readonly acceptedBy: string[] = []
-  readonly named = new NamedParent({
-    ...{ time: this.time, options: this.options, timers: this.timers, deadpool: this.deadpool },
-    outbox: this.outbox,
-  })
+  readonly configuredParent = new ConfiguredParent(this)
+  readonly windows = new PollWindows(this)
+  readonly backoff = new SearchBackoff(partial({ time: this.time, random: this.random, timers: this.timers }))
   readonly search = new ParentSearch(
     partial({
-      quarantine: { isOn: false },
+      forks: { isQuarantined: false },
       peers: { judge: () => undefined },
-      ...{
-        self: this.self,
-        time: this.time,
-        random: this.random,
-        options: this.options,
-        timers: this.timers,
-      },
+      ...{ self: this.self, time: this.time, options: this.options, timers: this.timers },
       ...{ retry: this.retry, role: this.role, position: this.position, log: this.log, links: this.links },
-      ...{ deadpool: this.deadpool, named: this.named, outbox: this.outbox },
-      windows: new PollWindows({
-        time: this.time,
-        timers: this.timers,
-        retry: this.retry,
-        links: this.links,
-      }),
-      question: new JoinRequestBuilder(
+      ...{ deadpool: this.deadpool, configuredParent: this.configuredParent, outbox: this.outbox },
+      ...{ windows: this.windows, backoff: this.backoff, parentChoice: new ParentChoice(this) },
+      requestBuilder: new JoinRequestBuilder(
         partial({
           options: {},
-          host: { mergeScreen: { latest: () => undefined } },
-          origins: { own: () => undefined },
+          forks: { requestFields: () => ({ length: this.log.last }) },
           ...{ self: this.self, log: this.log, children: this.children, role: this.role },
           supportedLevels: this.supportedLevels,
         }),
@@ -93,10 +82,12 @@ class Fixture extends ComponentFixture {
           this.becomeRoot()
         },
       },
-      onAccepted: (link) => {
-        this.acceptedBy.push(this.links.get(link)!.dialled!.name)
-        this.search.end(link)
-        this.role.attach(link, idOf('parent'))
+      attachment: {
+        accepted: (link) => {
+          this.acceptedBy.push(this.links.get(link)!.dialled!.name)
+          this.search.end(link)
+          this.role.attach(link, idOf('parent'))
+        },
       },
     }),
   )
@@ -219,7 +210,7 @@ test('a successor of the lost root joins the first willing server, while a deepe
 })
 
 test('in strict mode, overestimated latency does not delay a child of the lost root in joining the new root', (t) => {
-  const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
+  const fixture = new Fixture({ timing: { attachTimeoutMs: 400 }, strict: { minInSync: 2, freshKey: 'key' } })
   fixture.links.slowestLatencyMs = () => 50
   Object.assign(fixture.search['needs'], {
     strict: {
@@ -448,7 +439,7 @@ test('in the search for a parent, an answer that is too late for one round of po
 test('the delay before searching for a parent grows after each short-lived attachment, but not after a long one', (t) => {
   const fixture = new Fixture({ timing: { retryMs: 20 } })
   const waits = [10, 10, 10, 10, 1_000].map((stayedMs) => {
-    fixture.search.stayed(stayedMs)
+    fixture.backoff.stayed(stayedMs)
     fixture.search.begin({ left: undefined })
     const waitMs = fixture.search.nextDeadlineMs()! - fixture.time.nowMs
     fixture.search.end(undefined)
@@ -463,7 +454,7 @@ test('the delay before searching for a parent grows after each short-lived attac
 test('a server that has detected a cycle in the tree waits three retry intervals before it searches for a new parent', (t) => {
   const fixture = new Fixture({ timing: { retryMs: 20 } })
   fixture.deadpool.pathChanged([ancestor('root')], [])
-  fixture.search.backOff()
+  fixture.backoff.foundCycle()
   fixture.search.begin({ left: undefined })
   fixture.settle()
   t.deepEqual(fixture.dialled, [])

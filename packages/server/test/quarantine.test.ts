@@ -30,7 +30,7 @@ for (const [firstTerm, rules, kind] of [
             log: { epochAt: () => term, last: 1 },
             commit: { applied: 1 },
           },
-          ...{ children: { all: () => [], drop: nothing }, isSnapshotDue: () => false, resend: nothing },
+          ...{ children: { all: () => [], drop: nothing }, snapshotInstall: { isWaiting: false } },
           host: {
             screening: {
               ...{ hasRules: () => true, begin: nothing, isBusy: false, overtaken: nothing },

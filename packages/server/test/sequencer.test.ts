@@ -37,7 +37,7 @@ class Fixture extends ComponentFixture {
   readonly persistence = { isBehind: false }
   readonly expiryRuns: LogRun[] = []
   /** For each batch that the sequencer appended: the last log index, and whether no ready entries were left. */
-  readonly placed: (readonly [number, boolean])[] = []
+  readonly sequenced: (readonly [number, boolean])[] = []
   readonly clocks = new ClockChoice(clock)
   readonly wallClock = new WallClock({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })
   readonly sequencer = new Sequencer(
@@ -50,7 +50,7 @@ class Fixture extends ComponentFixture {
         outbox: this.outbox,
       },
       options: this.options,
-      demand: { placed: (last, isAll) => this.placed.push([last, isAll]) },
+      demand: { sequenced: (last, isAll) => this.sequenced.push([last, isAll]) },
       restoration: { delaysEntriesOf: () => false, delaysSkip: () => false },
       expiry: { appended: (run) => void this.expiryRuns.push(run) },
     }),

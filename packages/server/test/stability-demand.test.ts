@@ -16,13 +16,13 @@ test('a client\'s wait for an "everywhere" acknowledgement is reported to the pa
 
 test('when a client wants to know that all servers have its message, the root tracks the entries that were then ready to be logged, and no later ones', (t) => {
   const demand = new StabilityDemand()
-  demand.placed(4, true)
+  demand.sequenced(4, true)
   t.is(demand.upTo, 0, 'no client waits')
   demand.ask()
-  demand.placed(7, false)
-  demand.placed(9, true)
+  demand.sequenced(7, false)
+  demand.sequenced(9, true)
   t.is(demand.upTo, 9)
-  demand.placed(12, true)
+  demand.sequenced(12, true)
   t.is(demand.upTo, 9, 'later entries are not waited for')
 })
 

@@ -19,9 +19,7 @@ class Fixture extends ComponentFixture {
   readonly truncation = new Truncation(
     partial({
       ...{ log: this.log, queue: this.queue, outbox: this.outbox, commit: this.commit },
-      promotedTerm: () => undefined,
-      beforeUndo: () => undefined,
-      requeued: () => undefined,
+      forks: { beforeUndo: () => undefined, requeued: () => undefined },
       followers: { truncateTo: (end: number) => void this.calls.push(`log ends at ${end}`) },
       projections: {
         beforeTruncation: () => undefined,

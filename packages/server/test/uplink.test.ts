@@ -37,7 +37,7 @@ class Fixture extends ComponentFixture {
     super(options)
     this.uplink = new Uplink(
       partial({
-        isHeldBack: () => false,
+        forks: { holdsQueue: false },
         ...{ queue: this.queue, log: this.log, children: this.children, links: this.links, role: this.role },
         ...{ options: this.options, demand: this.demand },
         wallClock: { published: (publisher, n) => void this.published.push(named({ publisher, n })) },

@@ -108,7 +108,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** @internal For the answer to an operator's change: the servers that it has not reached, if any. */
   get unreached(): readonly string[] | undefined {
-    return this.#components.unreachable.unreached
+    return this.#components.mergeRetention.unreached
   }
 
   /** @internal For `jwp users add --from`. */
@@ -348,7 +348,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'end-trace':
         return components.tracing.end(input.trace)
       case 'raise-level':
-        return components.levelChanges.make(input.request, { level: input.level, by: input.by })
+        return components.levelGate.raise(input.request, { level: input.level, by: input.by })
       case 'add-accounts':
         return components.accountAdditions.addBatch(input.request, input.accounts, input.by)
       case 'change-account':

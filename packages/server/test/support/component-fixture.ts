@@ -179,14 +179,14 @@ export class ComponentFixture {
     const { time, options: all, outbox, self, log, random } = this
     this.position = new OwnPosition({ log, self })
     this.links = new LinkTable({ outbox, time, onGone: () => undefined })
-    const listeners: Required<Pick<TreeListener, 'childLost'>> = {
+    const treeListeners: Required<Pick<TreeListener, 'childLost'>> = {
       childLost: (child) => this.onChildLost(child),
     }
-    this.children = new Children({ options: all, self, links: this.links, outbox, listeners })
+    this.children = new Children({ options: all, self, links: this.links, outbox, treeListeners })
     this.deadpool = new Deadpool({ options: all, self, children: this.children, outbox })
     const { links, children, deadpool } = this
-    this.timers = new Timers(partial({ options: all, random, links, deadpool, children }))
-    this.retry = new RetryBudget({ time, timers: this.timers, deadpool })
+    this.timers = new Timers(partial({ options: all, random, links, treeShape: deadpool }))
+    this.retry = new RetryBudget({ time, timers: this.timers, treeShape: deadpool })
     const { role, clusterLevel } = this
     this.supportedLevels = new SupportedLevels({ self, options: all, role, children, clusterLevel })
   }

@@ -1,117 +1,63 @@
 /** Builds the tree, the log and their storage, and defines the order in which their components are notified. */
-import {
-  createDiscovery,
-  createDurability,
-  createJoining,
-  createLifecycle,
-  createLinkRouter,
-  createLogTransfer,
-  createPeerTracking,
-  createSequencing,
-  createState,
-  createStrictMode,
-  type Components,
-  type Later,
-  type LogStorage,
-} from './components.js'
+import type { Shared } from '../base/shared.js'
+import { Components, type Surroundings } from './components.js'
 import type { ReplicationHost } from './host.js'
 import { LogFollowers, type LogFollower } from './log/log-follower.js'
-import type { ReplicationShared } from './shared.js'
+import type { LogCacheLimits, LogStore } from './log/log-store.js'
 import { TreeListeners, type TreeListener } from './tree/tree-listener.js'
 
 export type Replication = ReturnType<typeof createReplication>
 
-/** @param host is not used before the first input, so it may be filled in after this call */
 export function createReplication(
-  shared: Omit<ReplicationShared, 'host'>,
+  shared: Shared & Pick<Surroundings, 'outbox'>,
   host: ReplicationHost,
-  disk: LogStorage = {},
+  disk: { readonly log?: LogStore; readonly logCache?: LogCacheLimits } = {},
 ) {
-  const later: Later = () => components
-  const treeListeners = new TreeListeners(() => treeListenersOf(components))
-  const followers = new LogFollowers(() => logFollowersOf(components))
-
-  const { tree, logState, state } = createState({ ...shared, host }, disk, treeListeners, followers, later)
-  const peerTracking = createPeerTracking(state, later)
-  const durability = createDurability(state, peerTracking, disk, later)
-  const strict = createStrictMode(state, durability, peerTracking, later)
-  const parts = { ...state, ...durability, strict }
-
-  const sequencing = createSequencing(parts, peerTracking, later)
-  const logTransfer = createLogTransfer(parts, peerTracking, sequencing, later)
-  const lifecycle = createLifecycle(parts, peerTracking, sequencing, logTransfer)
-  const discovery = createDiscovery(parts, peerTracking, logTransfer, later)
-  const joining = createJoining(parts, peerTracking, sequencing, logTransfer, lifecycle, discovery)
-  const components: Components = {
-    ...parts,
-    ...peerTracking,
-    ...sequencing,
-    ...logTransfer,
-    ...lifecycle,
-    ...discovery,
-    ...joining,
-  }
-  const linkRouter = createLinkRouter(parts, components)
-
+  const components: Components = new Components({
+    ...{ ...shared, host, logStore: disk.log, logCache: disk.logCache },
+    treeListeners: new TreeListeners(() => treeListenersOf(components)),
+    followers: new LogFollowers(() => logFollowersOf(components)),
+  })
   return {
-    services: { ...tree, ...logState, ...servicesOf(components) },
-    internals: { linkRouter, ...internalsOf(components) },
+    services: pick(components, services),
+    internals: pick(components, internals),
     timed: timedOf(components),
     timedByTraffic: timedByTrafficOf(components),
   }
 }
 
-/** The components that the broker uses, besides the state of the tree and the log. */
-const servicesOf = (components: Components) => ({
-  commit: components.commit,
-  stable: components.stable,
-  uplink: components.uplink,
-  ownEntries: components.ownEntries,
-  persistence: components.persistence,
-  diskWatch: components.diskWatch,
-  levelGate: components.levelGate,
-  restoration: components.restoration,
-  liveness: components.liveness,
-  membership: components.membership,
-  childHandover: components.childHandover,
-  leaving: components.leaving,
-  snapshotInstall: components.snapshotInstall,
-  quarantine: components.quarantine,
-  revocations: components.revocations,
-  retention: components.retention,
-  aloneCheck: components.aloneCheck,
-  crashCheck: components.crashCheck,
-  merging: components.merging,
-  strict: components.strict,
-})
+/** The components that the broker uses, as `services.ts` describes them. */
+const services = [
+  ...(['log', 'commit', 'stable', 'retention', 'liveTraffic', 'wallClock', 'clusterLevel'] as const),
+  ...(['ownEntries', 'levelGate', 'restoration', 'uplink', 'queue', 'demand', 'persistence'] as const),
+  ...(['diskWatch', 'role', 'liveness', 'children', 'deadpool', 'lostServers', 'links', 'timers'] as const),
+  ...(['retry', 'membership', 'aloneCheck', 'crashCheck', 'otherTrees', 'childHandover', 'strict'] as const),
+  ...(['leaving', 'quarantine', 'snapshotInstall'] as const),
+]
 
 /** The components that only the server's inputs, turns and status use. */
-const internalsOf = (components: Components) => ({
-  search: components.search,
-  founding: components.founding,
-  sequencer: components.sequencer,
-  intake: components.intake,
-  downlink: components.downlink,
-  projections: components.projections,
-  levelChanges: components.levelChanges,
-  inSync: components.inSync,
-  topology: components.topology,
-  lastSearch: components.lastSearch,
-  unreachable: components.unreachable,
-})
+const internals = [
+  ...(['linkRouter', 'search', 'founding', 'sequencer', 'intake', 'downlink', 'projections'] as const),
+  ...(['inSync', 'topology', 'lastSearch', 'mergeRetention', 'revocations', 'clocks'] as const),
+  'supportedLevels' as const,
+]
+
+const pick = <Key extends keyof Components>(from: Components, keys: readonly Key[]): Pick<Components, Key> =>
+  Object.fromEntries(keys.map((key) => [key, from[key]])) as Pick<Components, Key>
 
 /** The order in which tree changes are handled. A listener may rely on the earlier ones having updated their state. */
 const treeListenersOf = (components: Components): TreeListener[] => [
   components.supportedLevels,
   components.levelGuard,
   components.lostServers,
-  components.unreachable,
+  components.mergeRetention,
+  components.seniority,
   components.origins,
   components.quarantine,
   ...ifStrict(components),
   components.host.treeListeners.first,
   components.deadpool,
-  components.merging,
+  components.otherTrees,
   components.topology,
   components.sequencer,
   components.inSync,
@@ -151,7 +97,7 @@ const logFollowersOf = (components: Components): LogFollower[] => [
 const timedOf = (components: Components) => [
   ...ifStrict(components),
   components.search,
-  components.merging,
+  components.otherTrees,
   components.joinRequests,
   components.quarantine,
   components.revocations,
@@ -164,7 +110,7 @@ const timedOf = (components: Components) => [
   components.diskWatch,
   components.membership,
   components.expiry,
-  components.levelChanges,
+  components.levelGate,
   components.leaving,
 ]
 

@@ -1,36 +1,36 @@
 /** The interface that replication offers to the layers above it. `host.ts` declares what it needs from them. */
+import type { AloneCheck } from './commit/alone-check.js'
 import type { Commit } from './commit/commit.js'
+import type { StabilityDemand } from './commit/stability-demand.js'
+import type { StableIndex } from './commit/stable-index.js'
+import type { ChildHandover } from './joining/child-handover.js'
+import type { Leaving } from './joining/leaving.js'
+import type { Membership } from './joining/membership.js'
+import type { ClusterLevel } from './levels/cluster-level.js'
 import type { LevelGate } from './levels/level-gate.js'
+import type { LinkTable } from './links/link-table.js'
+import type { Liveness } from './links/liveness.js'
+import type { RetryBudget } from './links/retry-budget.js'
+import type { Timers } from './links/timers.js'
 import type { LiveTraffic } from './log/live-traffic.js'
 import type { Log } from './log/log.js'
-import type { ClusterLevel } from './levels/cluster-level.js'
-import type { NumberRestoration } from './publishers/number-restoration.js'
 import type { OutboundQueue } from './log/outbound-queue.js'
-import type { OwnEntries } from './publishers/own-entries.js'
+import type { OtherTrees } from './merging/other-trees.js'
 import type { Quarantine } from './merging/quarantine.js'
 import type { Retention } from './pipeline/retention.js'
 import type { SnapshotInstall } from './pipeline/snapshot-install.js'
-import type { StabilityDemand } from './commit/stability-demand.js'
-import type { StableIndex } from './commit/stable-index.js'
 import type { Uplink } from './pipeline/uplink.js'
-import type { WallClock } from './time/wall-clock.js'
+import type { NumberRestoration } from './publishers/number-restoration.js'
+import type { OwnEntries } from './publishers/own-entries.js'
 import type { DiskWatch } from './storage/disk-watch.js'
 import type { Persistence } from './storage/persistence.js'
 import type { StrictMode } from './strict/strict-mode.js'
-import type { AloneCheck } from './commit/alone-check.js'
-import type { ChildHandover } from './joining/child-handover.js'
+import type { WallClock } from './time/wall-clock.js'
 import type { Children } from './tree/children.js'
 import type { CrashCheck } from './tree/crash-check.js'
 import type { Deadpool } from './tree/deadpool.js'
-import type { Leaving } from './joining/leaving.js'
-import type { LinkTable } from './links/link-table.js'
-import type { Liveness } from './links/liveness.js'
 import type { LostServers } from './tree/lost-servers.js'
-import type { Membership } from './joining/membership.js'
-import type { Merging } from './merging/other-trees.js'
-import type { RetryBudget } from './links/retry-budget.js'
 import type { RoleKeeper } from './tree/role.js'
-import type { Timers } from './links/timers.js'
 
 export type { LogProjection, Restart } from './log/log-projection.js'
 export type { LogFollower } from './log/log-follower.js'
@@ -118,7 +118,7 @@ export interface TreeServices {
   readonly membership: Pick<Membership, 'changed'>
   readonly aloneCheck: Pick<AloneCheck, 'uncertainSinceMs'>
   readonly crashCheck: Pick<CrashCheck, 'hasCrashed'>
-  readonly merging: Pick<Merging, 'silent'>
+  readonly otherTrees: Pick<OtherTrees, 'silent'>
   readonly childHandover: Pick<ChildHandover, 'advance'>
   readonly strict?: Pick<StrictMode, 'availability' | 'checkReplaceable' | 'status'> | undefined
   readonly leaving: Pick<Leaving, 'begin'>

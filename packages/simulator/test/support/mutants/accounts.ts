@@ -140,7 +140,7 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'a lone server with the longer log wins a merge against a majority that has banned a user',
-    file: 'server/dist/core/replication/merging/merge-retention.js',
+    file: 'server/dist/core/replication/merging/seniority.js',
     from: 'const mustLead = users > common ||',
     to: 'const mustLead =',
     in: 'mqtt',

@@ -18,9 +18,9 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     title: 'the root commits without its in-sync children',
-    file: 'server/dist/core/replication/commit/commit.js',
-    from: 'Math.min(slowest, ours)',
-    to: 'ours',
+    file: 'server/dist/core/replication/commit/default-rule.js',
+    from: 'Math.min(inSync.acknowledgedByAll() ?? (hasOnlyDisk ? stored : 0), stored)',
+    to: 'inSync.acknowledgedByAll() !== undefined || hasOnlyDisk ? stored : 0',
     in: 'processes',
   },
   {
@@ -90,7 +90,7 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'a server whose login entries were lost in a merge does not log its users in again',
     file: 'server/dist/core/replication/publishers/own-entries.js',
-    from: 'onForgotten();',
+    from: 'host.publishers.ownEntriesLost();',
     to: '',
     in: 'logins-in-dropped-history.json',
   },

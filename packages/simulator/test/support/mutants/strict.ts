@@ -27,9 +27,9 @@ export const strictMutants: readonly Mutant[] = [
   },
   {
     title: 'a child joins the in-sync set before it has all committed entries',
-    file: `${folder}/log/commit.js`,
-    from: 'this.needs.byMembers === undefined ? this.#index : this.rankedLength',
-    to: 'this.needs.byMembers === undefined ? this.#index : 0',
+    file: `${folder}/strict/member-set.js`,
+    from: 'this.needs.commit.rankedLength',
+    to: '0',
     in: 'strict-processes',
   },
   {

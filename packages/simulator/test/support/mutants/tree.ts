@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js'
 export const treeMutants: readonly Mutant[] = [
   {
     title: 'a server that restarted without its data wins a merge because its new log is longer',
-    file: 'server/dist/core/replication/merging/other-trees.js',
+    file: 'server/dist/core/replication/merging/seniority.js',
     from: 'senior !== undefined',
     to: 'false',
     in: 'an-emptied-root-is-flooded.json',
@@ -39,9 +39,9 @@ export const treeMutants: readonly Mutant[] = [
   },
   {
     title: 'when two trees merge, the one with the shorter log wins instead of the one with the longer log',
-    file: 'server/dist/core/replication/merging/other-trees.js',
-    from: 'return unreachable.mergeLength < other.length;',
-    to: 'return unreachable.mergeLength > other.length;',
+    file: 'server/dist/core/replication/merging/seniority.js',
+    from: 'return this.mergeLength < other.length;',
+    to: 'return this.mergeLength > other.length;',
     in: 'all',
   },
   {
@@ -68,8 +68,8 @@ export const treeMutants: readonly Mutant[] = [
   {
     title: 'heartbeats omit the applied index',
     file: 'server/dist/core/replication/links/liveness.js',
-    from: 'applied: appliedFor(peer)',
-    to: '',
+    from: 'echoMs, applied }',
+    to: 'echoMs }',
     in: 'a-request-for-an-everywhere-acknowledgement-is-lost-with-its-link.json',
   },
   {
@@ -82,7 +82,7 @@ export const treeMutants: readonly Mutant[] = [
   {
     title: 'a root that is being drained stays the root',
     file: 'server/dist/core/replication/joining/child-handover.js',
-    from: 'role.isRoot && inSync.hasSuccessor && !merging.isMerging',
+    from: 'role.isRoot && inSync.hasSuccessor && !forks.isMerging',
     to: 'false',
     in: 'processes',
   },

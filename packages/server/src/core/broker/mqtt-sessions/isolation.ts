@@ -14,17 +14,17 @@ export class Isolation {
    * after reconnecting.
    */
   get holdsAcknowledgements(): boolean {
-    const { aloneCheck, merging, options, time } = this.needs
+    const { aloneCheck, otherTrees, options, time } = this.needs
     // Strict mode needs no such delay: a root commits alone only if the membership stored at the clock service allows
     // it.
     if (options.strict !== undefined) return false
     const untilMs = (aloneCheck.uncertainSinceMs ?? -Infinity) + options.timing.willGraceMs
-    return untilMs > time.nowMs && merging.silent().length > 0
+    return untilMs > time.nowMs && otherTrees.silent().length > 0
   }
 
   /** For the root: whether this server, which has left the tree, may still be running. */
   isSilent(server: PublisherId): boolean {
-    return this.#isAmong(this.needs.merging.silent(), server)
+    return this.#isAmong(this.needs.otherTrees.silent(), server)
   }
 
   /** For the root: whether this server is outside the tree and refuses connections. */

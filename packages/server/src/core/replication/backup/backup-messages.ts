@@ -4,23 +4,25 @@
  * however long it takes to write.
  */
 import {
+  countOf,
   inBatches,
   maxBatchBytes,
-  countOf,
   type LogRun,
   type RetainedRow,
   type ServerMessageOf,
   type TableRecord,
 } from '@jwp/protocol'
 import { mapInSteps } from '../../base/in-steps.js'
+import type { Shared } from '../../base/shared.js'
 import { finish, SharedSteps, type Steps } from '../../base/turn-budget.js'
+import type { Commit } from '../commit/commit.js'
+import type { Log } from '../log/log.js'
 import {
   baseSnapshot,
   SnapshotParts,
   type BaseSnapshotNeeds,
   type Snapshot,
 } from '../pipeline/snapshot-parts.js'
-import type { TreeParts } from '../parts.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>
 
@@ -28,6 +30,9 @@ export interface Backup extends IterableIterator<BackupMessage> {
   /** @internal The work that precedes the first message. Steps that are left by then are taken at once. */
   readonly preparation: Iterator<number, unknown, void>
 }
+
+type BackupNeeds = BaseSnapshotNeeds &
+  Pick<Shared, 'options'> & { readonly commit: Pick<Commit, 'applied'>; readonly log: Pick<Log, 'copyUpTo'> }
 
 /** Removes the payloads that must not leave the server. */
 interface BackupRedaction {
@@ -40,10 +45,7 @@ interface BackupRedaction {
  * Captures the state at the time of the call, even if the messages are read later: runs and rows are immutable. A
  * caller that stops early must call `return`.
  */
-export function backupMessages(
-  needs: BaseSnapshotNeeds & Pick<TreeParts, 'commit' | 'log' | 'options'>,
-  redaction: BackupRedaction,
-): Backup {
+export function backupMessages(needs: BackupNeeds, redaction: BackupRedaction): Backup {
   const { log, commit, options } = needs
   const preparation = new SharedSteps(partsOf(baseSnapshot(needs), redaction, options.limits.snapshotRows))
   // Leave out unapplied entries, which may still be truncated.

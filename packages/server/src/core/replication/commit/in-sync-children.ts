@@ -5,11 +5,12 @@
 import type { Ancestor, LinkId, LogIndex } from '@jwp/protocol'
 import type { MemberId } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
+import type { Shared } from '../../base/shared.js'
+import type { LogFollower } from '../log/log-follower.js'
 import type { Child } from '../tree/child.js'
+import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { ChildJoined, TreeListener } from '../tree/tree-listener.js'
-import type { LogFollower } from '../log/log-follower.js'
-import type { Shared } from '../../base/shared.js'
 
 interface SyncState {
   readonly child: Child
@@ -26,15 +27,13 @@ interface SyncState {
 
 export interface InSyncChildrenNeeds extends Pick<Shared, 'options' | 'time'> {
   readonly role: Pick<RoleKeeper, 'isRoot'>
-  /** The highest index sent to this child. */
-  readonly sentTo: (link: LinkId) => LogIndex
-  /** Whether the child is draining. A draining child replaces the root only if no other child can. */
-  readonly isDraining: (link: LinkId) => boolean
+  readonly children: Pick<Children, 'isDraining'>
+  readonly downlink: { sentTo(link: LinkId): LogIndex }
   /**
-   * Called when the list of the root's successors changes. All children must learn it before anything is committed
+   * Announces the list of the root's successors. All children must learn of a change before anything is committed
    * without a removed successor.
    */
-  readonly onHeirsChanged: () => void
+  readonly topology: { announce(): void }
 }
 
 export class InSyncChildren implements TreeListener, LogFollower {
@@ -56,7 +55,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
   childLost({ link }: Child): void {
     const wasInSync = this.#states.get(link)?.order !== undefined
     this.#states.delete(link)
-    if (this.needs.role.isRoot && wasInSync) this.needs.onHeirsChanged()
+    if (this.needs.role.isRoot && wasInSync) this.needs.topology.announce()
   }
 
   becameRoot(): void {
@@ -88,13 +87,13 @@ export class InSyncChildren implements TreeListener, LogFollower {
   acknowledged(link: LinkId, index: LogIndex, commit: LogIndex): void {
     const state = this.#states.get(link)
     if (state === undefined) return
-    const { time, sentTo, onHeirsChanged } = this.needs
-    const sent = sentTo(link)
+    const { time, downlink, topology } = this.needs
+    const sent = downlink.sentTo(link)
     state.acknowledged = Math.max(state.acknowledged, Math.min(index, sent))
     state.laggingSinceMs = state.acknowledged < sent ? time.nowMs : undefined
     if (state.order !== undefined || state.acknowledged < commit) return
     state.order = ++this.#count
-    onHeirsChanged()
+    topology.announce()
   }
 
   /** The lowest acknowledgement among the in-sync children; undefined if there are none. */
@@ -132,9 +131,9 @@ export class InSyncChildren implements TreeListener, LogFollower {
     return undefined
   }
 
-  /** The children that may replace the root, in order of succession. */
+  /** The children that may replace the root, in order of succession. Draining ones come last. */
   heirs(): Ancestor[] {
-    const isLate = ({ child }: SyncState): number => Number(this.needs.isDraining(child.link))
+    const isLate = ({ child }: SyncState): number => Number(this.needs.children.isDraining(child.link))
     return this.#inSync()
       .sort((a, b) => isLate(a) - isLate(b) || a.order! - b.order!)
       .map(({ child: { id, address } }) => ({ id, address }))
@@ -148,7 +147,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
   /** Whether an in-sync child that is not draining has acknowledged this index. */
   hasSuccessorAt(index: LogIndex): boolean {
     return this.#inSync().some(
-      ({ child, acknowledged }) => acknowledged >= index && !this.needs.isDraining(child.link),
+      ({ child, acknowledged }) => acknowledged >= index && !this.needs.children.isDraining(child.link),
     )
   }
 
@@ -158,7 +157,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
    * @param mayDropAll drop the slow children even if no in-sync child would remain
    */
   dropLaggards(mayDropAll = false): void {
-    const { time, options, onHeirsChanged } = this.needs
+    const { time, options, topology } = this.needs
     const laggards: SyncState[] = []
     let isAnyPrompt = false
     for (const state of this.#states.values()) {
@@ -168,7 +167,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
     }
     if (laggards.length === 0 || !(isAnyPrompt || mayDropAll)) return
     for (const state of laggards) state.order = undefined
-    onHeirsChanged()
+    topology.announce()
   }
 
   nextDeadlineMs(): number | undefined {

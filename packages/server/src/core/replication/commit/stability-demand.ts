@@ -34,7 +34,7 @@ export class StabilityDemand implements LogFollower {
    * Called when the root has sequenced entries up to `last`, possibly including those that a client is waiting for.
    * @param isAll no ready entries remain
    */
-  placed(last: LogIndex, isAll: boolean): void {
+  sequenced(last: LogIndex, isAll: boolean): void {
     if (!this.#isPending) return
     this.#upTo = last
     this.#isPending = !isAll

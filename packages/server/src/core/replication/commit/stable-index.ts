@@ -4,16 +4,16 @@
  * pin the log forever.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
+import type { LogFollower } from '../log/log-follower.js'
 import type { Child } from '../tree/child.js'
 import type { ChildJoined, ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { Commit } from './commit.js'
-import type { LogFollower } from '../log/log-follower.js'
 
 export interface StableIndexNeeds {
   readonly commit: Pick<Commit, 'applied'>
   /** Up to this index, our applied entries are known to match the tree's. */
-  readonly agreedUpTo: () => LogIndex
-  readonly onMoved: (index: LogIndex) => void
+  readonly snapshotInstall: { readonly agreedUpTo: LogIndex }
+  readonly host: { readonly publishers: { stable(index: LogIndex): void } }
 }
 
 export class StableIndex implements TreeListener, LogFollower {
@@ -60,13 +60,13 @@ export class StableIndex implements TreeListener, LogFollower {
   moveTo(index: LogIndex): void {
     if (index === this.#index) return
     this.#index = index
-    this.needs.onMoved(index)
+    this.needs.host.publishers.stable(index)
   }
 
   /** The lowest applied index in our subtree. */
   appliedBelow(): LogIndex {
-    const { commit, agreedUpTo } = this.needs
-    let applied = Math.min(commit.applied, agreedUpTo())
+    const { commit, snapshotInstall } = this.needs
+    let applied = Math.min(commit.applied, snapshotInstall.agreedUpTo)
     for (const below of this.#applied.values()) applied = Math.min(applied, below)
     return applied
   }

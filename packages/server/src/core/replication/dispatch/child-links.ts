@@ -1,18 +1,28 @@
 /** Dispatches messages from children. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
 import type { ChildHandover } from '../joining/child-handover.js'
 import type { JoinRequests } from '../joining/join-requests.js'
+import type { Membership } from '../joining/membership.js'
 import type { HowLost, LinkOwner } from '../links/link-owner.js'
 import type { PeerLink } from '../links/link-table.js'
 import type { Liveness } from '../links/liveness.js'
-import type { Membership } from '../joining/membership.js'
 import type { Downlink } from '../pipeline/downlink.js'
 import type { Uplink } from '../pipeline/uplink.js'
-import type { TreeParts } from '../parts.js'
+import type { Children } from '../tree/children.js'
+import type { LostServers } from '../tree/lost-servers.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { DispatchHost } from './host.js'
 
-export interface ChildLinksNeeds extends TreeParts {
-  readonly membership: Membership
-  readonly uplink: Uplink
+export interface ChildLinksNeeds extends Pick<Shared, 'options'> {
+  readonly host: Pick<DispatchHost, 'messages'>
+  readonly children: Pick<Children, 'drop' | 'get'>
+  readonly lostServers: Pick<LostServers, 'leaves'>
+  readonly commit: Pick<Commit, 'acknowledged'>
+  readonly uplink: Pick<Uplink, 'received'>
+  readonly membership: Pick<Membership, 'heartbeat' | 'received'>
+  readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly downlink: Pick<Downlink, 'acknowledged'>
   readonly liveness: Pick<Liveness, 'mayBeReplaced'>
   readonly childHandover: Pick<ChildHandover, 'yieldTo'>

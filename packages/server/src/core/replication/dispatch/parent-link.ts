@@ -1,23 +1,30 @@
 /** Dispatches messages from the parent. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
-import type { LogIntake } from '../pipeline/log-intake.js'
-import { LogGap } from '../log/log.js'
-import type { SnapshotInstall } from '../pipeline/snapshot-install.js'
+import type { Effects } from '../../base/outbox.js'
 import type { Attachment } from '../joining/attachment.js'
 import type { JoinRequests } from '../joining/join-requests.js'
+import type { Membership } from '../joining/membership.js'
 import type { HowLost, LinkOwner } from '../links/link-owner.js'
 import type { PeerLink } from '../links/link-table.js'
-import type { Membership } from '../joining/membership.js'
+import { LogGap } from '../log/log.js'
+import type { LogIntake } from '../pipeline/log-intake.js'
+import type { SnapshotInstall } from '../pipeline/snapshot-install.js'
 import type { Uplink } from '../pipeline/uplink.js'
-import type { TreeParts } from '../parts.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { LostServers } from '../tree/lost-servers.js'
+import type { DispatchHost } from './host.js'
 
-export interface ParentLinkNeeds extends TreeParts {
-  readonly membership: Membership
-  readonly uplink: Uplink
+export interface ParentLinkNeeds {
+  readonly host: Pick<DispatchHost, 'messages'>
+  readonly outbox: Effects<never>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly lostServers: Pick<LostServers, 'leaves'>
+  readonly uplink: Pick<Uplink, 'held'>
+  readonly membership: Pick<Membership, 'heartbeat' | 'learnedMembers' | 'learnedStable'>
   readonly attachment: Pick<Attachment, 'pathChanged' | 'parentLeaves' | 'lost'>
   readonly joinRequests: Pick<JoinRequests, 'checkAnswered'>
   readonly intake: Pick<LogIntake, 'received'>
-  readonly snapshots: Pick<SnapshotInstall, 'partReceived' | 'snapshotReceived'>
+  readonly snapshotInstall: Pick<SnapshotInstall, 'partReceived' | 'snapshotReceived'>
 }
 
 export class ParentLink implements LinkOwner {
@@ -49,7 +56,7 @@ export class ParentLink implements LinkOwner {
    */
   #dispatch(peer: PeerLink, message: ServerMessage): boolean {
     const { link } = peer
-    const { attachment, joinRequests, membership, intake, snapshots, uplink, host } = this.needs
+    const { attachment, joinRequests, membership, intake, snapshotInstall, uplink, host } = this.needs
     switch (message.type) {
       case 'LOG':
         intake.received(message)
@@ -70,10 +77,10 @@ export class ParentLink implements LinkOwner {
         membership.learnedMembers(message)
         return true
       case 'SNAPSHOT_PART':
-        snapshots.partReceived(message)
+        snapshotInstall.partReceived(message)
         return true
       case 'SNAPSHOT':
-        snapshots.snapshotReceived(message)
+        snapshotInstall.snapshotReceived(message)
         return true
       case 'LEAVE':
         this.needs.lostServers.leaves(this.needs.deadpool.path[0]?.address.name, message)

@@ -1,24 +1,18 @@
 /**
- * Decides what a server without a parent does after polling the others: defer to one with a better log position, become
- * root, or poll again.
+ * The default mode's election; strict mode's is `strict/takeover.ts`. It decides what an orphan does after a poll has
+ * found no root: defer to a server with a better log position, become root, or poll again.
  *
  * Acting on stale or partial answers would briefly yield two roots. So an heir (an in-sync child of the lost root)
  * becomes root only when every other heir has answered or is dead, and no server that accepted its connection has yet
  * to answer. Other servers wait for a grace period, which is long enough for an heir to go first.
  */
 import type { Position } from '@jwp/protocol'
+import { fingerprintOf, type Candidate, type ParentLoss } from './poll.js'
 import { isBetterPosition } from './position.js'
-import { fingerprintOf, type Candidate } from './poll.js'
 
-export interface ElectionFacts {
+export interface ElectionFacts extends Pick<ParentLoss, 'heirKeys' | 'pathKeys' | 'wasHeir'> {
   readonly candidates: readonly Candidate[]
   readonly own: Position
-  /** This server was an in-sync child of the lost root, and so may succeed it. */
-  readonly wasHeir: boolean
-  /** The `host:port` of each ancestor when the parent was lost, nearest first. */
-  readonly pathKeys: readonly string[]
-  /** The `host:port` of each of the root's possible successors when the parent was lost. */
-  readonly heirKeys: readonly string[]
   /** How long we have been an orphan. */
   readonly ageMs: number
   readonly graceMs: number
@@ -34,7 +28,7 @@ export interface ElectionFacts {
 export type Verdict =
   | { readonly is: 'wait'; readonly why: string }
   /** Become root if the next poll has the same result. */
-  | { readonly is: 'take-over'; readonly picture: string; readonly allGone: boolean }
+  | { readonly is: 'take-over'; readonly fingerprint: string; readonly allGone: boolean }
 
 export function judgePoll(facts: ElectionFacts): Verdict {
   const { candidates, own, wasHeir, pathKeys, heirKeys, ageMs, graceMs, freshAloneMs } = facts
@@ -53,7 +47,7 @@ export function judgePoll(facts: ElectionFacts): Verdict {
     )
     if (heirsKnown && noneBlocks) {
       const near = candidates.filter(({ key }) => heirKeys.includes(key) || pathKeys.includes(key))
-      return { is: 'take-over', picture: `heirs ${fingerprintOf(near)}`, allGone }
+      return { is: 'take-over', fingerprint: `heirs ${fingerprintOf(near)}`, allGone }
     }
   }
 
@@ -68,7 +62,7 @@ export function judgePoll(facts: ElectionFacts): Verdict {
     (candidate) => isQueued(candidate) || (!pathKeys.includes(candidate.key) && blocksTakeover(candidate)),
   )
   const waitMs = graceMs * (othersBlock ? 3 : 1) + freshAloneMs
-  if (ageMs > waitMs) return { is: 'take-over', picture: `all ${fingerprintOf(candidates)}`, allGone }
+  if (ageMs > waitMs) return { is: 'take-over', fingerprint: `all ${fingerprintOf(candidates)}`, allGone }
   return { is: 'wait', why: 'some known servers have not answered' }
 }
 

@@ -1,10 +1,22 @@
 /** Makes this server the root of a new term. */
 import { epoch, LogRun, noPublisher } from '@jwp/protocol'
-import type { BecameRoot } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { Log } from '../log/log.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
+import type { BecameRoot, TreeListeners } from '../tree/tree-listener.js'
+
+export interface FoundingNeeds extends Pick<Shared, 'self' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly log: Pick<Log, 'append' | 'lastEpoch' | 'lastEpochNumber' | 'lastTimestamp'>
+  readonly role: Pick<RoleKeeper, 'found'>
+  readonly terms: Pick<Terms, 'next' | 'saw'>
+  readonly treeListeners: Pick<TreeListeners, 'becameRoot'>
+}
 
 export class Founding {
-  constructor(private readonly needs: TreeParts) {}
+  constructor(private readonly needs: FoundingNeeds) {}
 
   /** Begins a new term as root. @param granted in strict mode, the term number that the clock has granted */
   found(how: BecameRoot, granted?: number): void {

@@ -2,13 +2,21 @@
  * Builds AUTHENTICATE, the join request of a server without a parent, or of a root that merges its tree into another.
  */
 import type { Address, ServerMessageOf } from '@jwp/protocol'
-import type { UnreachableServers } from '../merging/merge-retention.js'
-import type { TreeParts } from '../parts.js'
-import type { StrictMode } from '../strict/strict-mode.js'
+import type { Shared } from '../../base/shared.js'
+import type { SupportedLevels } from '../levels/supported-levels.js'
+import type { Log } from '../log/log.js'
+import type { Forks } from '../pipeline/forks.js'
+import type { Children } from '../tree/children.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { StrictElection } from './strict-election.js'
 
-interface JoinRequestBuilderNeeds extends TreeParts {
-  readonly strict?: Pick<StrictMode, 'join'> | undefined
-  readonly unreachable: Pick<UnreachableServers, 'mergeLength'>
+interface JoinRequestBuilderNeeds extends Pick<Shared, 'options' | 'self'> {
+  readonly children: Pick<Children, 'treeSize'>
+  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'newest' | 'own'>
+  readonly forks: Pick<Forks, 'requestFields'>
+  readonly log: Pick<Log, 'base' | 'lineage'>
+  readonly role: Pick<RoleKeeper, 'rootSinceMs'>
+  readonly strict?: Pick<StrictElection, 'join'> | undefined
 }
 
 export class JoinRequestBuilder {
@@ -22,8 +30,7 @@ export class JoinRequestBuilder {
     { secret }: Address,
     kind: { readonly dry: boolean; readonly root: boolean },
   ): ServerMessageOf<'AUTHENTICATE'> {
-    const { self, log, children, role, supportedLevels, origins, options, strict } = this.needs
-    const revoked = strict === undefined ? this.needs.host.mergeScreen.latest() : undefined
+    const { self, log, children, role, supportedLevels, forks, options, strict } = this.needs
     return {
       type: 'AUTHENTICATE',
       secret,
@@ -34,15 +41,13 @@ export class JoinRequestBuilder {
       id: self.id,
       lineage: log.lineage,
       base: log.base,
-      length: kind.root ? this.needs.unreachable.mergeLength : log.last,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       root: kind.root,
       dry: kind.dry,
       speaks: supportedLevels.newest,
       levels: kind.root ? supportedLevels.below() : supportedLevels.own(),
-      origin: origins.own(),
-      ...(revoked && { revoked }),
+      ...forks.requestFields(kind.root),
       settings: kind.dry ? undefined : options.settings,
       ...(strict && { strict: strict.join }),
     }

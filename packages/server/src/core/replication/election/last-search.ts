@@ -1,13 +1,18 @@
 /** Measures the duration of the last parent failover, for monitoring. */
 import type { ServerId, ServerStatus } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
+
+export interface LastSearchNeeds extends Pick<Shared, 'time'> {
+  readonly role: Pick<RoleKeeper, 'now'>
+}
 
 export class LastSearch implements TreeListener {
   #lost: { readonly parent: ServerId; readonly atMs: number } | undefined
   #ended: { readonly parent: ServerId; readonly tookMs: number; readonly atMs: number } | undefined
 
-  constructor(private readonly needs: Pick<TreeParts, 'role' | 'time'>) {}
+  constructor(private readonly needs: LastSearchNeeds) {}
 
   /** Undefined until the first failover completes. */
   get latest(): ServerStatus['search'] {

@@ -4,21 +4,28 @@
  * them. A server that is not on the list never founds one, since the peers do not ask it.
  */
 import { sameEndpoint, type Address, type Position } from '@jwp/protocol'
-import type { Verdict } from './election.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import { endpointKey } from '../links/endpoint-key.js'
+import type { Log } from '../log/log.js'
+import type { Verdict } from './election.js'
 import { fingerprintOf, type Candidate, type PollAnswer } from './poll.js'
 import { isBetterPosition } from './position.js'
-import type { TreeParts } from '../parts.js'
 
 /** Servers that start together find each other within this time, and log nothing. */
 const quietMs = 1_000
 /** How often the reason for waiting for the peers is logged again while it stays the same. */
 const repeatEveryMs = 60_000
 
+export interface PeersNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly log: Pick<Log, 'last'>
+}
+
 export class Peers {
   #reported: { readonly why: string; readonly atMs: number } | undefined
 
-  constructor(private readonly needs: Pick<TreeParts, 'log' | 'options' | 'outbox' | 'self' | 'time'>) {}
+  constructor(private readonly needs: PeersNeeds) {}
 
   /** Returns undefined if the ordinary election applies. */
   judge(candidates: readonly Candidate[], own: Position): Verdict | undefined {
@@ -26,7 +33,7 @@ export class Peers {
     if (options.peers === undefined || log.last > 0) return undefined
     const why = this.#whyWait(options.peers, candidates, own)
     if (why === undefined)
-      return { is: 'take-over', picture: `peers ${fingerprintOf(candidates)}`, allGone: false }
+      return { is: 'take-over', fingerprint: `peers ${fingerprintOf(candidates)}`, allGone: false }
     this.#report(why)
     return { is: 'wait', why }
   }
@@ -45,7 +52,7 @@ export class Peers {
       .filter(([, answer]) => answer?.is !== 'useless' || answer.why !== 'cycle')
     const missing = others.filter(([, answer]) => answer?.is !== 'orphan')
     if (missing.length > 0)
-      return `${missing.map(([key, answer]) => `${key} (${troubleOf(answer)})`).join(', ')} may have its data. If a peer is gone for good, remove it from --peers`
+      return `${missing.map(([key, answer]) => `${key} (${faultOf(answer)})`).join(', ')} may have its data. If a peer is gone for good, remove it from --peers`
     if (others.length === peers.length)
       return 'this server is not among --peers, so one of them must found it'
     const first = others.find(
@@ -63,7 +70,7 @@ export class Peers {
   }
 }
 
-function troubleOf(answer: PollAnswer | undefined): string {
+function faultOf(answer: PollAnswer | undefined): string {
   if (answer?.is === 'useless') return answer.why
   if (answer?.is === 'busy') return 'busy'
   return answer?.is === 'gone' ? 'connection refused' : 'unreachable'

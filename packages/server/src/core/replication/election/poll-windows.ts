@@ -1,30 +1,55 @@
 /** How long a poll waits for each server; those with known high latency get longer. */
+import type { Shared } from '../../base/shared.js'
 import { latencyCapMs } from '../links/latency-samples.js'
-import type { Candidate, Poll } from './poll.js'
-import type { TreeParts } from '../parts.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { RetryBudget } from '../links/retry-budget.js'
+import type { Timers } from '../links/timers.js'
+import type { Candidate, ParentLoss, Poll } from './poll.js'
+
+export interface PollWindowsNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly links: Pick<LinkTable, 'get'>
+  readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs' | 'pollMinMs'>
+  readonly retry: Pick<RetryBudget, 'answerMs' | 'longestAnswerMs' | 'longestOpeningMs' | 'openingMs'>
+}
 
 export class PollWindows {
-  constructor(private readonly needs: Pick<TreeParts, 'links' | 'retry' | 'time' | 'timers'>) {}
+  constructor(private readonly needs: PollWindowsNeeds) {}
 
-  /** Every candidate has answered or exceeded its expected response time. */
-  isOver(poll: Poll): boolean {
-    return poll.open().length === 0 || this.needs.time.nowMs >= this.endsMs(poll)
+  /** Every candidate that matters has answered or exceeded its expected response time. */
+  isOver(loss: ParentLoss, poll: Poll): boolean {
+    return poll.open().length === 0 || this.needs.time.nowMs >= this.endsMs(loss, poll)
   }
 
-  /** When the last of the polled servers that have not answered times out. */
-  endsMs(poll: Poll): number {
+  /** When the last of the polled servers that have not answered times out, unless the poll may end early. */
+  endsMs(loss: ParentLoss, poll: Poll): number {
     const ends = poll.open().map((candidate) => this.candidateEndsMs(poll, candidate))
-    return Math.max(this.leastEndsMs(poll), ...ends)
+    return Math.min(Math.max(this.leastEndsMs(poll), ...ends), this.earlyEndMs(loss, poll) ?? Infinity)
+  }
+
+  /**
+   * When a possible successor of the lost root may end its poll early. Undefined while an ancestor, another possible
+   * successor, or a server that has accepted the connection has yet to answer.
+   *
+   * In strict mode a takeover is safe at any time, so only the first poll waits for the lost root. That wait does not
+   * scale with latency, which a server that has just rejoined overestimates.
+   */
+  earlyEndMs({ wasHeir, pathKeys, heirKeys }: ParentLoss, poll: Poll): number | undefined {
+    const { options, timers } = this.needs
+    if (!wasHeir) return undefined
+    const awaited = poll
+      .open()
+      .filter(
+        ({ key, answer }) => answer.is !== 'dialling' || pathKeys.includes(key) || heirKeys.includes(key),
+      )
+    if (awaited.some(({ key }) => options.strict === undefined || key !== pathKeys.at(-1))) return undefined
+    const waitsForRoot = awaited.length > 0 && poll.isFirst
+    // After `pollMinMs`, servers that have not even connected are not waited for.
+    return poll.startedMs + Math.max(timers.pollMinMs(), waitsForRoot ? options.timing.attachTimeoutMs : 0)
   }
 
   /** When the poll's default timeout ends. Servers with a known high latency get longer. */
   leastEndsMs({ startedMs }: Poll): number {
     return startedMs + this.needs.timers.attachTimeoutMs()
-  }
-
-  /** After this, servers that have not even connected are not waited for. */
-  leastWaitEndsMs({ startedMs }: Poll): number {
-    return startedMs + this.needs.timers.pollMinMs()
   }
 
   candidateEndsMs(poll: Poll, { address, link, dialledMs, askedMs }: Candidate): number {

@@ -4,7 +4,7 @@
  *
  * This file only records the answers; `election.ts` evaluates them.
  */
-import type { Address, LinkId, Position } from '@jwp/protocol'
+import type { Address, LinkId, Position, ServerMessageOf } from '@jwp/protocol'
 import { endpointKey } from '../links/endpoint-key.js'
 
 export type PollAnswer =
@@ -35,15 +35,29 @@ export interface Candidate {
   answer: PollAnswer
 }
 
+/** What an orphan knew when it lost its parent. */
+export interface ParentLoss {
+  /** When the first poll may begin; the grace period starts here. */
+  readonly sinceMs: number
+  /** The lost parent was the root, and this server was one of its possible successors. */
+  readonly wasHeir: boolean
+  /** The lost parent was not the root: then nearer ancestors are preferred. */
+  readonly prefersAncestors: boolean
+  /** The `host:port` of the ancestors, and of the root's possible successors, when the parent was lost. */
+  readonly pathKeys: readonly string[]
+  readonly heirKeys: readonly string[]
+}
+
 export class Poll {
-  readonly startedMs: number
   readonly #byLink = new Map<LinkId, Candidate>()
   /** When the first `rooted` answer arrived. */
   firstRootedMs: number | undefined
 
-  constructor(startedMs: number) {
-    this.startedMs = startedMs
-  }
+  /** @param isFirst this search has neither decided to wait, nor is it confirming an earlier result */
+  constructor(
+    readonly startedMs: number,
+    readonly isFirst: boolean,
+  ) {}
 
   ask(address: Address, link: LinkId): void {
     this.#byLink.set(link, {
@@ -93,4 +107,23 @@ export function fingerprintOf(candidates: readonly Candidate[]): string {
     .map(({ key, answer }) => `${key}=${answer.is === 'dialling' ? 'unreachable' : answer.is}`)
     .sort()
     .join(' ')
+}
+
+export function answerOf(message: ServerMessageOf<'REFUSE'>): PollAnswer {
+  switch (message.why) {
+    case 'rooted':
+      return { is: 'rooted' }
+    case 'orphan':
+      return message.position === undefined
+        ? { is: 'useless', why: 'orphan' }
+        : { is: 'orphan', position: message.position }
+    case 'busy':
+      return { is: 'busy' }
+    case 'cycle':
+    case 'senior':
+    case 'full':
+    case 'taken':
+    case 'restored':
+      return { is: 'useless', why: message.why }
+  }
 }

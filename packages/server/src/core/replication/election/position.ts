@@ -1,9 +1,12 @@
 /** A server's position in the log, which decides the election among orphans. */
 import { notAnHeir, type Position } from '@jwp/protocol'
-import type { TreeParts } from '../parts.js'
+import type { Shared } from '../../base/shared.js'
+import type { Log } from '../log/log.js'
 
-export interface OwnPositionNeeds extends Pick<TreeParts, 'log' | 'self'> {
-  readonly ofStrictMode?: () => Pick<Position, 'mayClaim' | 'recordVersion' | 'treeSize'> | undefined
+export interface OwnPositionNeeds extends Pick<Shared, 'self'> {
+  readonly log: Pick<Log, 'last' | 'lastEpochNumber'>
+  readonly strict?:
+    { readonly position: Pick<Position, 'mayClaim' | 'recordVersion' | 'treeSize'> } | undefined
 }
 
 export class OwnPosition {
@@ -13,13 +16,13 @@ export class OwnPosition {
   constructor(private readonly needs: OwnPositionNeeds) {}
 
   now(): Position {
-    const { log, self, ofStrictMode } = this.needs
+    const { log, self, strict } = this.needs
     return {
       epochNumber: log.lastEpochNumber,
       index: log.last,
       rank: this.#rank,
       id: self.id,
-      ...ofStrictMode?.(),
+      ...strict?.position,
     }
   }
 

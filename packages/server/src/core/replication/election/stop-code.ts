@@ -14,6 +14,14 @@ export type StopCode =
   | 'tls'
   | 'secret'
 
+/** Exit with this code, after a graceful shutdown or a fatal error. */
+export interface StopEffect {
+  readonly type: 'stop'
+  readonly exitCode: number
+  readonly info: string
+  readonly code?: StopCode
+}
+
 /** The first match counts: a version or level refusal quotes host names, which may contain any of the later words. */
 const denials: readonly (readonly [RegExp, StopCode])[] = [
   [/no protocol version in common/, 'version'],

@@ -1,20 +1,42 @@
 /** Attaches to a parent, tracks changes in the path to the root, and handles the parent's loss. */
-import { type Address, type Ancestor, type LinkId, type ServerMessageOf, serverNameOf } from '@jwp/protocol'
-import type { JoinRequests } from './join-requests.js'
+import { serverNameOf, type Address, type Ancestor, type LinkId, type ServerMessageOf } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { ParentSearch } from '../election/parent-search.js'
+import type { SearchBackoff } from '../election/search-backoff.js'
+import type { StopEffect } from '../election/stop-code.js'
+import type { SupportedLevels } from '../levels/supported-levels.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Log } from '../log/log.js'
+import type { Forks } from '../pipeline/forks.js'
+import type { ClockChoice } from '../time/clock-choice.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
+import type { TreeListeners } from '../tree/tree-listener.js'
+import type { JoiningHost } from './host.js'
+import type { JoinRequests } from './join-requests.js'
 import { settingMismatches } from './setting-mismatches.js'
+import { modeMismatch, type StrictJoining } from './strict-joining.js'
 import type { Topology } from './topology.js'
-import type { TreeParts } from '../parts.js'
-import type { StrictMode } from '../strict/strict-mode.js'
-import { modeMismatch } from './mode-mismatch.js'
 
-export interface AttachmentNeeds extends TreeParts {
-  readonly strict?: Pick<StrictMode, 'join' | 'learned' | 'wouldLose'> | undefined
+export interface AttachmentNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
+  readonly outbox: Effects<StopEffect>
+  readonly host: Pick<JoiningHost, 'stamps'>
+  readonly links: Pick<LinkTable, 'close' | 'get'>
+  readonly deadpool: Pick<Deadpool, 'path' | 'pathChanged'>
+  readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
+  readonly backoff: Pick<SearchBackoff, 'foundCycle' | 'stayed'>
+  readonly search: Pick<ParentSearch, 'begin' | 'end' | 'lost'>
+  readonly forks: Pick<Forks, 'mergeFailed'>
+  readonly log: Pick<Log, 'commonWith'>
+  readonly role: Pick<RoleKeeper, 'attach' | 'now' | 'parentLink'>
+  readonly terms: Pick<Terms, 'saw'>
+  readonly clocks: Pick<ClockChoice, 'learn'>
+  readonly treeListeners: Pick<TreeListeners, 'parentFound' | 'parentLost'>
+  readonly strict?: Pick<StrictJoining, 'join' | 'learned' | 'wouldLose'> | undefined
   readonly topology: Pick<Topology, 'announce'>
-  readonly search: Pick<ParentSearch, 'begin' | 'end' | 'lost' | 'backOff' | 'stayed'>
   readonly joinRequests: Pick<JoinRequests, 'orphaned'>
-  /** A merge request ended without success. */
-  readonly onMergeLost: (link: LinkId) => void
 }
 
 export class Attachment {
@@ -39,7 +61,7 @@ export class Attachment {
     if (whyNot !== undefined) {
       links.close(link)
       search.lost(link, 'gone', whyNot)
-      this.needs.onMergeLost(link)
+      this.needs.forks.mergeFailed(link)
       return
     }
     // Find the common prefix with the root's log, not the parent's, since the parent may merely lag.
@@ -63,11 +85,11 @@ export class Attachment {
   }
 
   pathChanged({ path, succession, epochNumber, resumedStamp, clock, strict }: ServerMessageOf<'PATH'>): void {
-    const { terms, host, deadpool, clocks, topology, search } = this.needs
+    const { terms, host, deadpool, clocks, topology, backoff } = this.needs
     terms.saw(epochNumber)
     host.stamps.sawStamp(resumedStamp)
     if (this.#hasSelf(path)) {
-      search.backOff()
+      backoff.foundCycle()
       this.leaveParent('its path to the root leads through this server')
       return
     }
@@ -89,11 +111,11 @@ export class Attachment {
    * @param first a server to try before any poll
    */
   lost(why: string, left: Address | undefined, first?: Address): void {
-    const { time, role, search, joinRequests, treeListeners, outbox } = this.needs
+    const { time, role, search, backoff, joinRequests, treeListeners, outbox } = this.needs
     const parent = role.now.name === 'child' ? role.now.parentId : undefined
     outbox.report({ event: 'orphaned', parent, why })
     treeListeners.parentLost()
-    if (left === undefined) search.stayed(time.nowMs - this.#attachedMs)
+    if (left === undefined) backoff.stayed(time.nowMs - this.#attachedMs)
     search.begin({ left, first })
     joinRequests.orphaned()
   }

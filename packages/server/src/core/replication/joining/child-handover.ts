@@ -6,21 +6,37 @@
  * keeps its log and queue throughout, so correctness does not depend on timing. A root also steps down this way if it
  * has stalled for so long that it may have been replaced.
  */
+import type { Address } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
 import type { InSyncChildren } from '../commit/in-sync-children.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Log } from '../log/log.js'
+import type { Forks } from '../pipeline/forks.js'
 import type { Truncation } from '../pipeline/truncation.js'
 import type { DiskWatch } from '../storage/disk-watch.js'
-import type { Attachment } from './attachment.js'
+import type { Persistence } from '../storage/persistence.js'
 import type { Child } from '../tree/child.js'
+import type { Children } from '../tree/children.js'
 import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Attachment } from './attachment.js'
 import type { Membership } from './membership.js'
-import type { Merging } from '../merging/other-trees.js'
-import type { LogParts } from '../log/parts.js'
 
-export interface ChildHandoverNeeds extends LogParts {
+export interface ChildHandoverNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly links: Pick<LinkTable, 'send'>
+  readonly children: Pick<Children, 'all' | 'count' | 'drop'>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly commit: Pick<Commit, 'index' | 'rankedLength'>
+  readonly persistence: Pick<Persistence, 'storedIndex'>
+  readonly forks: Pick<Forks, 'isMerging'>
+  readonly log: Pick<Log, 'last'>
+  readonly role: Pick<RoleKeeper, 'isOrphan' | 'isRoot' | 'search'>
   readonly inSync: Pick<InSyncChildren, 'hasSuccessor' | 'hasSuccessorAt'>
   readonly membership: Pick<Membership, 'hasToldOfDraining'>
   readonly diskWatch: Pick<DiskWatch, 'callsForHandover'>
-  readonly merging: Pick<Merging, 'isMerging'>
   readonly truncation: Pick<Truncation, 'truncateTo'>
   readonly attachment: Pick<Attachment, 'steppedDown'>
 }
@@ -33,8 +49,8 @@ export class ChildHandover {
 
   /** Called at the end of each turn while draining. */
   advance(): void {
-    const { role, children, deadpool, membership, merging, inSync } = this.needs
-    const isReady = role.isRoot && inSync.hasSuccessor && !merging.isMerging
+    const { role, children, deadpool, membership, forks, inSync } = this.needs
+    const isReady = role.isRoot && inSync.hasSuccessor && !forks.isMerging
     if (!isReady) this.#readySinceMs = undefined
     if (children.count === 0 || role.isOrphan) return
     if (isReady) this.#stepDownSoon()
@@ -83,7 +99,7 @@ export class ChildHandover {
     this.needs.attachment.steppedDown()
   }
 
-  #releaseChildren(to: Deadpool['path'][number]['address'] | undefined): void {
+  #releaseChildren(to: Address | undefined): void {
     const { children, links } = this.needs
     const all = [...children.all()]
     for (const { link } of all) links.send(link, { type: 'LEAVE', to })

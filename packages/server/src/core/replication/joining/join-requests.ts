@@ -9,31 +9,41 @@
  * It is not enough for orphans to refuse direct requests: 4 to 5% of single crashes then form a cycle.
  */
 import {
-  type Address,
-  type LinkId,
-  type Lineage,
-  type LogIndex,
-  type RefusalReason,
-  type ServerMessageOf,
   commonPrefix,
   epochNumber,
-  lineageEnd,
   restoredApart,
   sameEndpoint,
   versionsWithLevels,
+  type Address,
+  type Lineage,
+  type LinkId,
+  type RefusalReason,
+  type ServerMessageOf,
 } from '@jwp/protocol'
-import type { Child } from '../tree/child.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { StableIndex } from '../commit/stable-index.js'
+import type { OwnPosition } from '../election/position.js'
+import type { ClusterLevel } from '../levels/cluster-level.js'
+import type { SupportedLevels } from '../levels/supported-levels.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import { restoredRefusal, type ForeignServers } from '../links/foreign-servers.js'
-import type { Merging } from '../merging/other-trees.js'
-import { originOf } from '../merging/origins.js'
-import type { OwnPosition } from '../election/position.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Log } from '../log/log.js'
+import type { Downlink } from '../pipeline/downlink.js'
+import type { Forks } from '../pipeline/forks.js'
+import type { SnapshotInstall } from '../pipeline/snapshot-install.js'
+import type { ClockChoice } from '../time/clock-choice.js'
+import type { Child } from '../tree/child.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
+import type { TreeListeners } from '../tree/tree-listener.js'
+import type { JoiningHost } from './host.js'
 import { settingMismatches } from './setting-mismatches.js'
+import { modeMismatch, type StrictJoining } from './strict-joining.js'
 import type { Topology } from './topology.js'
-import type { UnreachableServers } from '../merging/merge-retention.js'
-import type { TreeParts } from '../parts.js'
-import type { StrictMode } from '../strict/strict-mode.js'
-import { modeMismatch } from './mode-mismatch.js'
 
 type Authenticate = ServerMessageOf<'AUTHENTICATE'>
 type Check = ServerMessageOf<'CHECK'>
@@ -53,22 +63,28 @@ type Decision =
   | { readonly ok: true; readonly rootLineage: Lineage; readonly hasRules: boolean | undefined }
   | { readonly ok: false; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'>; readonly apart?: string }
 
-export interface JoinRequestsNeeds extends TreeParts {
-  readonly strict?: Pick<StrictMode, 'join' | 'sawTerm' | 'standing'> | undefined
+export interface JoinRequestsNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly host: Pick<JoiningHost, 'stamps'>
+  readonly links: Pick<LinkTable, 'admit' | 'close' | 'get' | 'send'>
+  readonly children: Pick<Children, 'add' | 'drop' | 'isFull' | 'named' | 'sample' | 'sendOneMoreBelow'>
+  readonly deadpool: Pick<Deadpool, 'contacts' | 'heardOf' | 'met' | 'path' | 'renewed'>
+  readonly stable: Pick<StableIndex, 'index'>
+  readonly clusterLevel: Pick<ClusterLevel, 'saw'>
+  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'whole' | 'whyNotWith'>
+  readonly downlink: Pick<Downlink, 'end'>
+  readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>
+  readonly forks: Forks
+  readonly log: Pick<Log, 'base' | 'commonWith' | 'lineage'>
+  readonly role: Pick<RoleKeeper, 'isDraining' | 'isOrphan' | 'isRoot' | 'parentLink'>
+  readonly terms: Pick<Terms, 'highest' | 'saw'>
+  readonly clocks: Pick<ClockChoice, 'known'>
+  readonly treeListeners: Pick<TreeListeners, 'childJoined'>
+  readonly strict?: Pick<StrictJoining, 'join' | 'sawTerm' | 'standing'> | undefined
   readonly position: Pick<OwnPosition, 'now'>
   readonly topology: Pick<Topology, 'pathBelow' | 'heirs'>
   readonly otherClusters: Pick<ForeignServers, 'note'>
-  readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge' | 'expectDefection'>
-  readonly unreachable: Pick<UnreachableServers, 'yieldsTo'>
-  /** The highest log index that may be sent to children. */
-  readonly logEnd: () => LogIndex
-  /** Leaves the parent to join `address`. */
-  readonly moveTo: (address: Address, why: string) => void
-  /**
-   * Whether a snapshot is about to replace our log, or our writes still await the ACL check of a cluster that we have
-   * just joined.
-   */
-  readonly isSnapshotDue: () => boolean
+  readonly attachment: { moveTo(address: Address, why: string): void }
 }
 
 export class JoinRequests {
@@ -92,7 +108,7 @@ export class JoinRequests {
       // The requester is a root that outranks ours but cannot reach it. We join the requester, and our root then joins
       // through us.
       if (message.root && result.why === 'senior')
-        this.needs.moveTo(addressOf(message), 'a tree with a longer log cannot reach its root')
+        this.needs.attachment.moveTo(addressOf(message), 'a tree with a longer log cannot reach its root')
     })
   }
 
@@ -162,24 +178,15 @@ export class JoinRequests {
 
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
-    const { merging, log, origins, host, strict } = this.needs
-    if (merging.isMerging) return refuse('busy')
-    const ranked = { ...requester, origin: originIn(requester) }
-    // Refuse an orphan whose log is unrelated to ours and older, since joining would replace that log with ours. Strict
-    // mode needs no such protection: there, an unrelated log can only hold an uncommitted first term, which the first
-    // root lost in a crash.
-    if (strict === undefined && !requester.root && origins.senior(ranked) === 'they') return refuse('senior')
-    if (requester.root && merging.weAreJuniorTo(ranked)) {
-      const ranksByLength = requester.origin === undefined && origins.senior(ranked) === 'they'
-      if (address !== undefined) merging.askToMerge(address, ranksByLength)
-      else merging.expectDefection()
-      return refuse('senior')
-    }
-    return { ok: true, rootLineage: log.lineage, hasRules: host.screening.hasRules() }
+    const { forks, log } = this.needs
+    const why = forks.whyRefuse(requester, address)
+    return why === undefined
+      ? { ok: true, rootLineage: log.lineage, hasRules: forks.hasRules() }
+      : refuse(why)
   }
 
   #respond(link: LinkId, message: Authenticate, decision: Decision): void {
-    const { links, role, position, deadpool, supportedLevels, isSnapshotDue } = this.needs
+    const { links, role, position, deadpool, supportedLevels, snapshotInstall, forks } = this.needs
     const peer = links.get(link)
     if (peer === undefined || peer.purpose !== 'unknown') return
     // Update the requester's stored address, unless it was refused because a live server has the same name. That
@@ -192,10 +199,14 @@ export class JoinRequests {
     if (isRestored) this.#refusePermanently(link, addressOf(message))
     else if (!decision.ok && decision.apart !== undefined) this.#deny(link, message, decision.apart)
     else if (!decision.ok) links.send(link, { type: 'REFUSE', ...decision.refusal })
-    else if (outranks(message, decision.rootLineage) || this.needs.unreachable.yieldsTo(message))
+    else if (hasLaterTerm(message, decision.rootLineage) || forks.yieldsTo(message, decision.rootLineage))
       links.send(link, { type: 'REFUSE', why: 'senior' })
     // A snapshot is about to replace our log, so a new child would have to start over twice.
-    else if (isSnapshotDue() || this.#wouldRewind(message, decision.rootLineage))
+    else if (
+      snapshotInstall.isWaiting ||
+      forks.isQuarantined ||
+      this.#wouldRewind(message, decision.rootLineage)
+    )
       links.send(link, { type: 'REFUSE', why: 'busy' })
     else if (message.dry) links.send(link, { type: 'REFUSE', why: 'rooted', levels: supportedLevels.whole() })
     // The state may have changed while the check was in flight: revalidate.
@@ -212,7 +223,9 @@ export class JoinRequests {
    * set.
    */
   #wouldRewind({ strict, base, lineage }: Authenticate, rootLineage: Lineage): boolean {
-    return strict !== undefined && this.needs.logEnd() < Math.min(base, commonPrefix(rootLineage, lineage))
+    return (
+      strict !== undefined && this.needs.downlink.end < Math.min(base, commonPrefix(rootLineage, lineage))
+    )
   }
 
   /** The two clusters can never merge, so we also back off from probing that one. */
@@ -225,14 +238,14 @@ export class JoinRequests {
 
   #accept(link: LinkId, message: Authenticate, { rootLineage, hasRules }: Decision & { ok: true }): void {
     const { self, options, terms, log, links, children, deadpool, topology, clocks } = this.needs
-    const { treeListeners, outbox, logEnd, stable, host, supportedLevels, clusterLevel } = this.needs
+    const { treeListeners, outbox, downlink, stable, host, supportedLevels, clusterLevel } = this.needs
     const old = children.named(message.name)
     if (old !== undefined) children.drop(old, 'restarted under the same name')
     const address = addressOf(message)
     const common = Math.min(
       log.commonWith(message.lineage),
       commonPrefix(rootLineage, message.lineage),
-      logEnd(),
+      downlink.end,
     )
     const child: Child = {
       link,
@@ -241,7 +254,6 @@ export class JoinRequests {
       speaks: message.speaks ?? 1,
       ...(message.strict && { member: message.strict.member }),
     }
-    const revoked = this.needs.strict === undefined ? host.mergeScreen.latest(common) : undefined
     clusterLevel.saw(message.levels?.log ?? 1)
     children.add(child, message.size, message.levels)
     links.admit(links.get(link)!, {
@@ -261,8 +273,7 @@ export class JoinRequests {
       levels: supportedLevels.whole(),
       you: address,
       hasRules,
-      ...(revoked && { revoked }),
-      age: this.needs.origins.ageOf(rootLineage[0]?.[0]),
+      ...this.needs.forks.acceptanceFields(common, rootLineage),
       settings: options.settings,
       ...(this.needs.strict && { strict: this.needs.strict.standing }),
     })
@@ -294,7 +305,7 @@ export class JoinRequests {
       sinceMs,
       length,
       levels,
-      origin: originIn(requester),
+      origin: this.needs.forks.originOf(requester),
     })
   }
 
@@ -360,28 +371,13 @@ export class JoinRequests {
   }
 }
 
-const originIn = (requester: Authenticate | Check): Check['origin'] =>
-  requester.type === 'CHECK' ? requester.origin : originOf(requester)
-
 function addressOf(message: Authenticate): Address {
   return { name: message.name, host: message.hostname, port: message.port, secret: message.mysecret }
 }
 
-/**
- * Whether the requester must not follow this root. In strict mode, that is the case if it has followed a later term.
- */
-function outranks(requester: Authenticate, rootLineage: Lineage): boolean {
-  if (requester.strict === undefined) return holdsMoreThan(rootLineage, requester)
-  return requester.strict.term > epochNumber(rootLineage.at(-1)![0])
-}
-
-/**
- * Whether the requester has a longer log, and has already dropped entries that this tree never had. As our child it
- * could not resend those, and its later entries would wait behind the gap. It is refused instead, so that it becomes a
- * root and its longer log wins the merge.
- */
-function holdsMoreThan(rootLineage: Lineage, { root, lineage, base, length }: Authenticate): boolean {
-  return !root && commonPrefix(rootLineage, lineage) < base && lineageEnd(rootLineage) < length
+/** In strict mode, a server that has followed a later term must not follow this root. */
+function hasLaterTerm({ strict }: Authenticate, rootLineage: Lineage): boolean {
+  return strict !== undefined && strict.term > epochNumber(rootLineage.at(-1)![0])
 }
 
 function refuse(why: RefusalReason): Decision {

@@ -2,17 +2,36 @@
  * Graceful shutdown (SIGTERM, Ctrl-C): redirects clients, replicates the outbound queue, and tells the children to find
  * another parent before the sockets close. Polls go unanswered from the start.
  */
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { StopEffect } from '../election/stop-code.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { Downlink } from '../pipeline/downlink.js'
 import type { Sequencer } from '../pipeline/sequencer.js'
 import type { Uplink } from '../pipeline/uplink.js'
-import type { TreeParts } from '../parts.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { JoiningHost } from './host.js'
 
 export interface LeaveReason {
   readonly exitCode: number
   readonly info: string
 }
 
-export interface LeavingNeeds extends TreeParts {
+export interface LeavingNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly outbox: Effects<StopEffect>
+  readonly host: Pick<JoiningHost, 'shutdown'>
+  readonly links: Pick<LinkTable, 'all' | 'close' | 'get' | 'send'>
+  readonly children: Pick<Children, 'count'>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly commit: Pick<Commit, 'index'>
+  readonly log: Pick<Log, 'last'>
+  readonly queue: Pick<OutboundQueue, 'hasPublished' | 'size'>
+  readonly role: Pick<RoleKeeper, 'isLeaving' | 'isOrphan' | 'isRoot' | 'leave'>
   readonly sequencer: Pick<Sequencer, 'isIdle'>
   readonly uplink: Pick<Uplink, 'isAllHeld'>
   readonly downlink: Pick<Downlink, 'committedAtAll'>

@@ -3,19 +3,29 @@
  * The root sends down the index that all servers have applied, and a sample of the whole tree.
  */
 import {
-  type Address,
-  type LinkId,
-  type ServerMessageOf,
   levelsOf,
   maxReportedStrangers,
   maxSampledMembers,
   sameEndpoint,
+  type Address,
+  type LinkId,
+  type ServerMessageOf,
 } from '@jwp/protocol'
-import type { PeerLink } from '../links/link-table.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { StabilityDemand } from '../commit/stability-demand.js'
+import type { StableIndex } from '../commit/stable-index.js'
+import type { SupportedLevels } from '../levels/supported-levels.js'
+import type { LinkTable, PeerLink } from '../links/link-table.js'
 import type { Liveness } from '../links/liveness.js'
+import type { Timers } from '../links/timers.js'
+import type { Forks } from '../pipeline/forks.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { LostServers } from '../tree/lost-servers.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { UnreachableServers } from '../merging/merge-retention.js'
-import type { TreeParts } from '../parts.js'
+import type { Topology } from './topology.js'
 
 /**
  * A server sends a separate progress report once it has applied this many entries, or if a client is waiting. Smaller
@@ -26,11 +36,20 @@ const reportThreshold = 64
 /** Caps the size that a child reports, so that sums stay safe integers. */
 const maxTreeSize = 1_000_000
 
-export interface MembershipNeeds extends TreeParts {
+export interface MembershipNeeds extends Pick<Shared, 'options' | 'self' | 'time' | 'turnChanges'> {
+  readonly links: Pick<LinkTable, 'send'>
+  readonly timers: Pick<Timers, 'reportEveryMs'>
+  readonly children: Children
+  readonly deadpool: Pick<Deadpool, 'heardOf' | 'members' | 'membersAre' | 'met' | 'path'>
+  readonly lostServers: Pick<LostServers, 'forReport' | 'learned'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly stable: Pick<StableIndex, 'appliedBelow' | 'appliedBy' | 'index' | 'moveTo' | 'reported'>
+  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'heardOf' | 'learned' | 'whole'>
+  readonly topology: Pick<Topology, 'announce'>
+  readonly forks: Pick<Forks, 'forReport' | 'learned'>
+  readonly role: Pick<RoleKeeper, 'isDiskStalled' | 'isDraining' | 'isRoot' | 'parentLink'>
+  readonly demand: Pick<StabilityDemand, 'upTo'>
   readonly liveness: Pick<Liveness, 'beat'>
-  readonly unreachable: Pick<UnreachableServers, 'forReport' | 'learned'>
-  /** Called when a child starts or stops draining, which may change the order of the root's successors. */
-  readonly onDrainingChanged: () => void
 }
 
 export class Membership implements TreeListener {
@@ -103,7 +122,7 @@ export class Membership implements TreeListener {
 
   /** Handles REPORT from a child. */
   received(link: LinkId, message: ServerMessageOf<'REPORT'>): void {
-    const { children, deadpool, stable, supportedLevels, onDrainingChanged } = this.needs
+    const { children, deadpool, stable, supportedLevels, topology } = this.needs
     const child = children.get(link)
     if (child === undefined) return
     const { applied, members, strangers = [], draining: isDraining = false, diskStalled = false } = message
@@ -120,7 +139,8 @@ export class Membership implements TreeListener {
       isDiskStalled: diskStalled,
     })
     supportedLevels.heardOf(levels)
-    if (isDraining !== wasDraining) onDrainingChanged()
+    // That may change the order of the root's successors.
+    if (isDraining !== wasDraining) topology.announce()
     deadpool.met(members)
     deadpool.heardOf(strangers)
     this.needs.lostServers.learned(message.states)
@@ -136,7 +156,7 @@ export class Membership implements TreeListener {
   /** Handles SOME, a sample of the tree's members, from the parent. */
   learnedMembers({ members, levels, states, unreachable = false }: ServerMessageOf<'SOME'>): void {
     const { deadpool, supportedLevels } = this.needs
-    this.needs.unreachable.learned(unreachable)
+    this.needs.forks.learned(unreachable)
     this.needs.lostServers.learned(states)
     deadpool.membersAre(members)
     deadpool.met(members)
@@ -224,7 +244,7 @@ export class Membership implements TreeListener {
     const { children, links, deadpool, stable, supportedLevels } = this.needs
     const members = deadpool.members.slice(0, maxSampledMembers)
     const levels = supportedLevels.whole()
-    const states = { ...this.needs.lostServers.forReport(), ...this.needs.unreachable.forReport() }
+    const states = { ...this.needs.lostServers.forReport(), ...this.needs.forks.forReport() }
     const text = JSON.stringify([members, levels, states, [...children.all()].map((child) => child.link)])
     const sendMembers = text !== this.#sentMembers
     this.#sentMembers = text

@@ -1,13 +1,27 @@
 /** Sends the children a PATH message whenever their ancestors or the root's possible successors change. */
-import type { Ancestor } from '@jwp/protocol'
+import { type Ancestor } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { InSyncChildren } from '../commit/in-sync-children.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { ClockChoice } from '../time/clock-choice.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
-import type { StrictMode } from '../strict/strict-mode.js'
+import type { JoiningHost } from './host.js'
+import type { StrictJoining } from './strict-joining.js'
 
-export interface TopologyNeeds extends TreeParts {
-  readonly strict?: Pick<StrictMode, 'standing'> | undefined
-  /** If this server is root, the children that may succeed it, in order. */
-  readonly ownHeirs: () => readonly Ancestor[]
+export interface TopologyNeeds extends Pick<Shared, 'self'> {
+  readonly host: Pick<JoiningHost, 'stamps'>
+  readonly links: Pick<LinkTable, 'send'>
+  readonly children: Pick<Children, 'all'>
+  readonly deadpool: Pick<Deadpool, 'heirs' | 'path'>
+  readonly inSync: Pick<InSyncChildren, 'heirs'>
+  readonly role: Pick<RoleKeeper, 'isRoot'>
+  readonly terms: Pick<Terms, 'highest'>
+  readonly clocks: Pick<ClockChoice, 'known'>
+  readonly strict?: Pick<StrictJoining, 'standing'> | undefined
 }
 
 export class Topology implements TreeListener {
@@ -21,8 +35,8 @@ export class Topology implements TreeListener {
 
   /** The servers that may replace this tree's root, in order of succession. */
   heirs(): readonly Ancestor[] {
-    const { role, deadpool, ownHeirs } = this.needs
-    return role.isRoot ? ownHeirs() : deadpool.heirs
+    const { role, deadpool, inSync } = this.needs
+    return role.isRoot ? inSync.heirs() : deadpool.heirs
   }
 
   parentFound(): void {

@@ -12,11 +12,17 @@ import {
   type LinkId,
   type LogRun,
 } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Children } from '../tree/children.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
+import type { ClusterLevel } from './cluster-level.js'
 
-export interface LevelGuardNeeds extends Pick<TreeParts, 'children' | 'links' | 'clusterLevel' | 'platform'> {
-  readonly leaveParent: (why: string) => void
+export interface LevelGuardNeeds extends Pick<Shared, 'platform'> {
+  readonly links: Pick<LinkTable, 'send'>
+  readonly children: Pick<Children, 'drop' | 'get'>
+  readonly clusterLevel: Pick<ClusterLevel, 'saw'>
+  readonly attachment: { leaveParent(why: string): void }
 }
 
 export class LevelGuard implements TreeListener {
@@ -30,7 +36,7 @@ export class LevelGuard implements TreeListener {
 
   /** Whether the parent's software is new enough to read these entries. If not, this server detaches from it. */
   parentCanRead(runs: readonly EntryRun[]): boolean {
-    const { clusterLevel, leaveParent, platform } = this.needs
+    const { clusterLevel, attachment, platform } = this.needs
     const { name, speaks } = this.#parent
     if (speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
@@ -38,7 +44,7 @@ export class LevelGuard implements TreeListener {
     // The parent is too old to read these entries, but they already have sequence numbers and cannot be withdrawn.
     // Record the feature level that they need, so that this server next joins only a tree that can read them.
     clusterLevel.saw(needed)
-    leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
+    attachment.leaveParent(whyTooOld(needed, levelsOf(name, { log: needed, speaks })))
     return false
   }
 

@@ -3,12 +3,22 @@
  * condition is persistent, so a root probes them with exponential backoff and logs each once. An orphan still polls
  * them: it needs a parent, and one of them may have been replaced.
  */
-import type { Address } from '@jwp/protocol'
+import { noVersionInCommon, serverProtocolVersions, type Address, type VersionRange } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
 
 /** Error text for a join rejected because one of the two clusters was restored from a backup. */
 export const restoredRefusal =
   'one cluster was restored from a backup and the other has newer state, so they cannot merge (to move a server across, start it with an empty --data directory)'
+
+/**
+ * The error text for a peer with no protocol version in common. It must not contain "name", "secret", "TLS" or
+ * "certificate", because release fe26327 would add a misleading hint on seeing those words.
+ */
+export function versionRefusal(them: string, theirs: VersionRange | undefined): string {
+  const mismatch = noVersionInCommon('this server', serverProtocolVersions, them, theirs)
+  if (theirs !== undefined) return mismatch
+  return `${mismatch}; there is no rolling upgrade from that release: stop all servers and clocks, upgrade them, then start them again`
+}
 
 /** Initial backoff; doubles with each rejection that follows a completed pause. */
 const firstPauseMs = 2_000

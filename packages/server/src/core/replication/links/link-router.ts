@@ -3,22 +3,23 @@
  * link: the peer is faulty or hostile.
  */
 import type { ForeignMessage, LinkId, ServerMessage } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import { endpointKey } from './endpoint-key.js'
-import type { ForeignServers } from './foreign-servers.js'
+import { versionRefusal, type ForeignServers } from './foreign-servers.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
-import type { LinkPurpose, PeerLink } from './link-table.js'
+import type { LinkPurpose, LinkTable, PeerLink } from './link-table.js'
 import type { Liveness } from './liveness.js'
+import type { RetryBudget } from './retry-budget.js'
 import { asSeenFrom } from './seen-addresses.js'
-import { versionRefusal } from './version-refusal.js'
-import type { TreeParts } from '../parts.js'
 
-export interface LinkRouterNeeds extends Pick<
-  TreeParts,
-  'links' | 'turnChanges' | 'outbox' | 'retry' | 'time'
-> {
+export interface LinkRouterNeeds extends Pick<Shared, 'time' | 'turnChanges'> {
+  readonly outbox: Effects<never>
+  readonly links: Pick<LinkTable, 'close' | 'forget' | 'get'>
+  readonly retry: Pick<RetryBudget, 'answered' | 'settled'>
   readonly liveness: Pick<Liveness, 'heard' | 'progressed' | 'replied' | 'tick' | 'nextDeadlineMs'>
   readonly foreign: Pick<ForeignServers, 'note'>
-  readonly owners: Readonly<Record<LinkPurpose, LinkOwner>>
+  readonly linkOwners: Readonly<Record<LinkPurpose, LinkOwner>>
 }
 
 export class LinkRouter {
@@ -108,6 +109,6 @@ export class LinkRouter {
   }
 
   #ownerOf({ purpose }: PeerLink): LinkOwner {
-    return this.needs.owners[purpose]
+    return this.needs.linkOwners[purpose]
   }
 }

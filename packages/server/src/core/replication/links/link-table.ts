@@ -1,9 +1,8 @@
 /** All links to other servers, with their purposes. A link that is not in the table is closed. */
-import { type Address, type LinkId, type ServerMessage, asLinkId, maxUnprovedLinks } from '@jwp/protocol'
+import { asLinkId, maxUnprovedLinks, type Address, type LinkId, type ServerMessage } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
 import type { TurnTime } from '../../base/turn-time.js'
 import { LatencySamples } from './latency-samples.js'
-import type { Effects } from '../../base/outbox.js'
-import type { ReplicationEffect } from '../effects.js'
 
 export type LinkPurpose =
   /** Incoming; it has sent no request yet, or its request is pending. */
@@ -59,8 +58,27 @@ export interface PeerLink {
   notedLatencyMs: number | undefined
 }
 
+export type LinkEffect =
+  /**
+   * Open a link to a server. Answered by `link-opened` or `link-failed`, unless we `close` it first. `link-connected`
+   * may precede either.
+   */
+  | { readonly type: 'dial'; readonly link: LinkId; readonly address: Address }
+  /**
+   * Send a message. `admits` marks the message that makes an unknown peer a child, and lifts the peer's frame size
+   * limit. It is flushed at once: in one frame with the log that follows, it could miss the peer's deadline.
+   */
+  | {
+      readonly type: 'send'
+      readonly link: LinkId
+      readonly message: ServerMessage
+      readonly admits?: true
+    }
+  /** Close the link after flushing its output. No further inputs are reported for it. */
+  | { readonly type: 'close'; readonly link: LinkId }
+
 export interface LinkTableNeeds {
-  readonly outbox: Effects<ReplicationEffect>
+  readonly outbox: Effects<LinkEffect>
   readonly time: TurnTime
   /** Called whichever side closed the link. */
   readonly onGone: (link: LinkId) => void

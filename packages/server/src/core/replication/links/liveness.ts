@@ -9,17 +9,18 @@
  * parent's. In an idle cluster each server therefore wakes with its parent and needs no timer wakeup.
  */
 import {
+  firstByteTimeoutMs,
+  unprovedLinkLimitMs,
   type LinkId,
   type LogIndex,
   type ServerMessageOf,
-  firstByteTimeoutMs,
-  unprovedLinkLimitMs,
 } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import { latencyCapMs } from './latency-samples.js'
-import type { PeerLink } from './link-table.js'
-import type { ChildJoined, ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
+import type { LinkTable, PeerLink } from './link-table.js'
+import type { Timers } from './timers.js'
 
 /**
  * A send buffer that stays full for this long means a live peer that does not read: any realistic link would have
@@ -45,15 +46,15 @@ const significantChange = 0.25
 /** The largest ratio between two round trips on a link that jitter can explain. Used to cap inflated measurements. */
 const plausibleFactor = 4
 
-export interface LivenessNeeds extends Pick<
-  TreeParts,
-  'links' | 'turnChanges' | 'options' | 'outbox' | 'time' | 'timers'
-> {
-  /** The applied index to report to this neighbour. */
-  readonly appliedFor: (peer: PeerLink) => LogIndex
+export interface LivenessNeeds extends Pick<Shared, 'options' | 'time' | 'turnChanges'> {
+  readonly outbox: Effects<never>
+  readonly links: Pick<LinkTable, 'all' | 'get' | 'send'>
+  readonly timers: Pick<Timers, 'attachTimeoutMs'>
+  /** Heartbeats carry the subtree's applied index up, and the whole tree's down. */
+  readonly stable: { readonly index: LogIndex; appliedBelow(): LogIndex }
 }
 
-export class Liveness implements TreeListener {
+export class Liveness {
   /** When we last detected that this process had stalled. */
   #wokeMs = -Infinity
   #mayBeReplacedUntilMs = -Infinity
@@ -63,11 +64,11 @@ export class Liveness implements TreeListener {
   constructor(private readonly needs: LivenessNeeds) {}
 
   /** Sends a heartbeat at once, to measure the latency that the timeouts scale with. */
-  parentFound({ link }: ParentFound): void {
+  parentFound({ link }: Pick<PeerLink, 'link'>): void {
     this.#sendHeartbeatOn(link)
   }
 
-  childJoined({ child }: ChildJoined): void {
+  childJoined({ child }: { readonly child: Pick<PeerLink, 'link'> }): void {
     this.#sendHeartbeatOn(child.link)
   }
 
@@ -201,12 +202,13 @@ export class Liveness implements TreeListener {
   }
 
   #sendHeartbeat(peer: PeerLink): void {
-    const { time, links, appliedFor } = this.needs
+    const { time, links, stable } = this.needs
     const echoMs =
       peer.peerBeat === undefined ? undefined : peer.peerBeat.sentMs + (time.nowMs - peer.peerBeat.atMs)
     peer.peerBeat = undefined
     peer.beatMs = time.nowMs
-    links.send(peer.link, { type: 'HEARTBEAT', sentMs: time.nowMs, echoMs, applied: appliedFor(peer) })
+    const applied = peer.purpose === 'parent' ? stable.appliedBelow() : stable.index
+    links.send(peer.link, { type: 'HEARTBEAT', sentMs: time.nowMs, echoMs, applied })
   }
 
   nextDeadlineMs(): number | undefined {

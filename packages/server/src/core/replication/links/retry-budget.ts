@@ -5,11 +5,10 @@
  */
 import type { Address } from '@jwp/protocol'
 import type { TurnTime } from '../../base/turn-time.js'
-import type { Deadpool } from '../tree/deadpool.js'
 import { endpointKey } from './endpoint-key.js'
 import { latencyCapMs } from './latency-samples.js'
 import type { PeerLink } from './link-table.js'
-import type { Timers } from './timers.js'
+import type { Timers, TreeShape } from './timers.js'
 
 /**
  * Maximum connect timeout: three round trips of 1 s plus one lost packet. Raise: tolerates higher latency. Lower: a
@@ -34,7 +33,7 @@ interface PeerTiming {
 export interface RetryBudgetNeeds {
   readonly time: TurnTime
   readonly timers: Pick<Timers, 'attachTimeoutMs'>
-  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly treeShape: Pick<TreeShape, 'depth'>
 }
 
 export class RetryBudget {
@@ -57,9 +56,9 @@ export class RetryBudget {
 
   /** Expected response time on an open link: to the peer, on to the root, and back. */
   answerMs(peer: PeerLink): number {
-    const { timers, deadpool } = this.needs
+    const { timers, treeShape } = this.needs
     const oneWayMs = Math.min(latencyCapMs, (peer.roundTripMs ?? 0) / 2)
-    return Math.max(timers.attachTimeoutMs(), Math.ceil((4 + 2 * deadpool.path.length) * 4 * oneWayMs))
+    return Math.max(timers.attachTimeoutMs(), Math.ceil((4 + 2 * treeShape.depth()) * 4 * oneWayMs))
   }
 
   /** The response timeout. */

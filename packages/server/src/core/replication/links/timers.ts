@@ -5,15 +5,20 @@
  * Values are whole milliseconds: with fractions, `now - since >= limit` can still be false at `since + limit`, and the
  * core would request the same wakeup repeatedly.
  */
-import type { Children } from '../tree/children.js'
-import type { Deadpool } from '../tree/deadpool.js'
-import type { LinkTable } from './link-table.js'
 import type { Shared } from '../../base/shared.js'
+import type { LinkTable } from './link-table.js'
+
+/** The timeouts grow with the tree. */
+export interface TreeShape {
+  /** The number of this server's ancestors. */
+  depth(): number
+  /** The number of servers in the tree, as far as known. */
+  size(): number
+}
 
 export interface TimersNeeds extends Pick<Shared, 'options' | 'random'> {
   readonly links: Pick<LinkTable, 'slowestLatencyMs'>
-  readonly deadpool: Pick<Deadpool, 'path' | 'members'>
-  readonly children: Pick<Children, 'treeSize'>
+  readonly treeShape: TreeShape
 }
 
 export class Timers {
@@ -25,7 +30,7 @@ export class Timers {
 
   /** Timeout for a join or poll: must exceed four one-way delays plus the walk to the root and back. */
   attachTimeoutMs(): number {
-    const depth = this.needs.deadpool.path.length
+    const depth = this.needs.treeShape.depth()
     return Math.max(
       this.needs.options.timing.attachTimeoutMs,
       Math.ceil((4 + 2 * depth) * 4 * this.#latencyMs),
@@ -69,7 +74,7 @@ export class Timers {
 
   /** Larger trees batch reports for longer: a hundred servers do not need ten updates a second. */
   reportEveryMs(): number {
-    const size = Math.max(this.needs.children.treeSize(), this.needs.deadpool.members.length)
+    const size = this.needs.treeShape.size()
     const base = this.needs.options.timing.reportEveryMs
     return Math.ceil(Math.min(10 * base, base * Math.max(1, size / 50)))
   }

@@ -4,32 +4,31 @@
  *
  * Only the root probes the servers outside its tree, so it decides for the whole tree.
  */
-import {
-  sameEndpoint,
-  type Address,
-  type LogIndex,
-  type ServerMessageOf,
-  type ServerName,
-} from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
-import type { TreeParts } from '../parts.js'
+import { sameEndpoint, type Address, type LogIndex, type ServerName } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { Membership } from '../joining/membership.js'
+import type { Log } from '../log/log.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { LostServers } from '../tree/lost-servers.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { TreeListener } from '../tree/tree-listener.js'
 
 /** How long the log is still kept after the last server has returned, so that the merge reaches every server first. */
-const mergeMs = 10_000
-/** Longer than any log. Adding it to a length works with every release, since roots compare the lengths that they report. */
-const precedence = 2 ** 48
+export const mergeMs = 10_000
 
-export interface UnreachableServersNeeds extends Pick<
-  TreeParts,
-  'children' | 'commit' | 'deadpool' | 'host' | 'log' | 'lostServers' | 'options' | 'role' | 'time'
-> {
+export interface MergeRetentionNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly children: Pick<Children, 'treeSize'>
+  readonly deadpool: Pick<Deadpool, 'candidates' | 'contacts'>
+  readonly lostServers: Pick<LostServers, 'knows' | 'lostAtMs'>
+  readonly membership: Pick<Membership, 'changed'>
+  readonly log: Pick<Log, 'base' | 'last'>
+  readonly role: Pick<RoleKeeper, 'isRoot'>
   /** For a root: the known servers outside its tree that do not refuse connections. */
-  readonly silent: () => readonly Address[]
-  readonly onChanged: () => void
+  readonly otherTrees: { silent(): readonly Address[] }
 }
 
-export class UnreachableServers implements TreeListener {
+export class MergeRetention implements TreeListener {
   #isAny = false
   #keepsUntilMs = -Infinity
   /** Where the log ended when this server began to keep it. */
@@ -39,21 +38,11 @@ export class UnreachableServers implements TreeListener {
   /** When this server started, if it resumed a stored log and has not had a parent since. */
   #resumedMs: number | undefined
   #hasStarted = false
-  /** Until then, this root has precedence because another has yielded to it. */
-  #seniorUntilMs = -Infinity
 
-  constructor(private readonly needs: UnreachableServersNeeds) {}
+  constructor(private readonly needs: MergeRetentionNeeds) {}
 
   get keepsLog(): boolean {
     return this.#isAny || this.needs.time.nowMs < this.#keepsUntilMs
-  }
-
-  /**
-   * For a root: the length with which it competes in a merge. The loser gives up the entries that it has dropped, and
-   * the sessions that depend on them. So a majority whose log has overflowed wins, whatever the other log's length.
-   */
-  get mergeLength(): number {
-    return this.needs.commit.rankedLength + (this.#hasPrecedence ? precedence : 0)
   }
 
   /**
@@ -67,39 +56,10 @@ export class UnreachableServers implements TreeListener {
     return names.length > 0 || (this.#isAny && !role.isRoot) ? [...new Set(names)].sort() : undefined
   }
 
-  get #hasPrecedence(): boolean {
-    const { children, log, time } = this.needs
-    const hasOverflowed = this.keepsLog && log.base > this.#keptAfter
-    return (hasOverflowed && children.treeSize() > this.#absent) || time.nowMs < this.#seniorUntilMs
-  }
-
-  /**
-   * Whether this root must refuse a join, so that it loses the merge instead. Restarted servers do not know that they
-   * have dropped entries which we lack, but their request shows it. A refused orphan first forms a tree with its peers.
-   *
-   * We also yield to a side that has banned a user or purged messages, since only a log that is merged into another can
-   * lose the messages which that forbids. A purge also works without this, so it does not justify a loss.
-   */
-  yieldsTo({ base, lineage, revoked, root, size, speaks = 1 }: ServerMessageOf<'AUTHENTICATE'>): boolean {
-    const { children, host, log, options, role } = this.needs
-    // An earlier release would only repeat its request.
-    if (!role.isRoot || options.strict !== undefined || speaks < levelSeven || this.#hasPrecedence)
-      return false
-    const common = log.commonWith(lineage)
-    // Unrelated logs are ranked by their ages.
-    if (common === 0) return false
-    const { users = 0, messages = 0 } = revoked ?? {}
-    const mustLead = users > common || (messages > common && common >= log.base)
-    if (mustLead && size >= children.treeSize() + (host.mergeScreen.latest(common) === undefined ? 0 : 1))
-      return true
-    if (common >= base) return false
-    return size === children.treeSize() ? !root || common >= log.base : size > children.treeSize()
-  }
-
-  /** Another root has refused our request to merge, because it will join us. */
-  wasYieldedTo(): void {
-    const { host, log, time } = this.needs
-    if (log.base > 0 || host.mergeScreen.latest() !== undefined) this.#seniorUntilMs = time.nowMs + mergeMs
+  /** Whether this side is the majority, and has had to drop entries that it kept for the merge. */
+  get hasMajorityOverflowed(): boolean {
+    const { children, log } = this.needs
+    return this.keepsLog && log.base > this.#keptAfter && children.treeSize() > this.#absent
   }
 
   /** The root's decision, as a field of the message SOME. */
@@ -109,18 +69,17 @@ export class UnreachableServers implements TreeListener {
 
   /** Adopts the root's decision. */
   learned(isAny: boolean): void {
-    const { log, options, time, onChanged } = this.needs
+    const { log, options, time, membership } = this.needs
     if (isAny === this.#isAny) return
     if (!this.keepsLog) this.#keptAfter = log.last
     this.#isAny = isAny
     this.#keepsUntilMs = time.nowMs + Math.min(mergeMs, options.limits.retentionMs)
-    onChanged()
+    membership.changed()
   }
 
   parentFound(): void {
     this.#hasStarted = true
     this.#resumedMs = undefined
-    this.#seniorUntilMs = -Infinity
   }
 
   /** Call before entries are dropped. */
@@ -146,14 +105,16 @@ export class UnreachableServers implements TreeListener {
   }
 
   #findsAny(): boolean {
-    const { children, deadpool, silent } = this.needs
+    const { children, deadpool, otherTrees } = this.needs
     const awaited = this.#awaited()
     this.#absent =
       awaited.length === 0 ? 0 : deadpool.candidates().filter((each) => isAmong(awaited, each)).length
     if (this.#absent === 0) return false
     // A server that refuses connections has usually crashed. But firewalls and proxies refuse too, so a side that has
     // lost most of its cluster does not rely on that.
-    return this.#absent > children.treeSize() || silent().some((address) => isAmong(awaited, address))
+    return (
+      this.#absent > children.treeSize() || otherTrees.silent().some((address) => isAmong(awaited, address))
+    )
   }
 }
 

@@ -4,12 +4,12 @@
  * provided that its cluster is established (see `Origin`).
  */
 import { asServerId, serverNameOf, type Epoch, type ServerId, type ServerMessageOf } from '@jwp/protocol'
-import type { ReplicationHost } from '../host.js'
+import type { Shared } from '../../base/shared.js'
 import type { Log } from '../log/log.js'
 import type { Children } from '../tree/children.js'
 import type { Deadpool } from '../tree/deadpool.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { Shared } from '../../base/shared.js'
+import type { MergeHost } from './host.js'
 
 export type Origin = NonNullable<ServerMessageOf<'PROBE'>['origin']>
 type Age = Origin['age']
@@ -28,7 +28,7 @@ interface Side {
 const marginMs = (ageMs: number): number => 500 + ageMs / 100
 
 export interface OriginsNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
-  readonly host: { readonly screening: Pick<ReplicationHost['screening'], 'hasRules'> }
+  readonly host: { readonly screening: Pick<MergeHost['screening'], 'hasRules'> }
   readonly log: Pick<Log, 'epochAt' | 'lastEpoch'>
   readonly children: Pick<Children, 'count'>
   readonly deadpool: Pick<Deadpool, 'path'>

@@ -1,41 +1,32 @@
-/**
- * Lets a root discover other trees and merge with them.
- *
- * A merge works like any other reattachment: the losing (junior) root attaches to the winning (senior) one, truncates
- * its log to the common prefix, and resends the truncated entries. The longer committed log wins, unless the logs share
- * no history (`origins.ts`) or a majority's log has overflowed (`unreachable-servers.ts`). Roots that cannot reach
- * each other merge through a server that reaches both.
- */
+/** Lets a root discover other trees, and ask to join one that ranks higher, directly or through one of its servers. */
 import {
-  type Address,
-  type LinkId,
-  type ServerId,
-  type ServerMessage,
-  type ServerMessageOf,
   sameEndpoint,
   versionsWithLevels,
+  type Address,
+  type LinkId,
+  type ServerMessage,
+  type ServerMessageOf,
 } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
-import type { Child } from '../tree/child.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { JoinRequestBuilder } from '../election/join-request-builder.js'
+import type { Attachment } from '../joining/attachment.js'
+import { modeMismatch, type StrictJoining } from '../joining/strict-joining.js'
+import type { SupportedLevels } from '../levels/supported-levels.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import { restoredRefusal, type ForeignServers } from '../links/foreign-servers.js'
-import type { JoinRequestBuilder } from '../election/join-request-builder.js'
 import type { LinkOwner } from '../links/link-owner.js'
-import type { PeerLink } from '../links/link-table.js'
-import type { Origin } from './origins.js'
+import type { LinkTable, PeerLink } from '../links/link-table.js'
+import type { RetryBudget } from '../links/retry-budget.js'
+import type { Timers } from '../links/timers.js'
+import type { Child } from '../tree/child.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { UnreachableServers } from './merge-retention.js'
-import type { TreeParts } from '../parts.js'
-import type { StrictMode } from '../strict/strict-mode.js'
-import { modeMismatch } from '../joining/mode-mismatch.js'
-
-interface TreeSize {
-  readonly length: number
-  readonly size: number
-  readonly sinceMs: number
-  readonly id: ServerId
-  readonly origin?: Origin | undefined
-}
+import type { Origins } from './origins.js'
+import type { Seniority } from './seniority.js'
 
 /** Probes run concurrently, so that an unresponsive server does not delay the others. */
 const maxProbes = 8
@@ -56,22 +47,30 @@ interface Probe {
   namedBy: Address | undefined
 }
 
-export interface MergingNeeds extends TreeParts {
+export interface OtherTreesNeeds extends Pick<Shared, 'self' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
+  readonly timers: Pick<Timers, 'attachTimeoutMs' | 'probeEveryMs' | 'retryMs'>
+  readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'timedOut'>
+  readonly children: Pick<Children, 'sample' | 'treeSize'>
+  readonly deadpool: Pick<Deadpool, 'candidates' | 'met' | 'path' | 'refused'>
+  readonly supportedLevels: Pick<SupportedLevels, 'below' | 'whyNotWith'>
+  readonly requestBuilder: Pick<JoinRequestBuilder, 'to'>
+  readonly attachment: Pick<Attachment, 'accepted'>
+  readonly origins: Pick<Origins, 'own'>
+  readonly seniority: Pick<Seniority, 'mergeLength' | 'wasYieldedTo' | 'weAreJuniorTo'>
+  readonly role: Pick<RoleKeeper, 'isOrphan' | 'isRoot' | 'rootSinceMs'>
   /**
    * Set in strict mode, where a root never merges. It still probes other servers, to learn which are alive and to make
    * itself known to them.
    */
-  readonly strict?: Pick<StrictMode, 'join' | 'sawTerm'> | undefined
+  readonly strict?: Pick<StrictJoining, 'join' | 'sawTerm'> | undefined
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
   readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
-  readonly unreachable: Pick<UnreachableServers, 'mergeLength' | 'wasYieldedTo'>
-  readonly question: Pick<JoinRequestBuilder, 'to'>
-  /** Called when the root of the winning tree has accepted our merge request. */
-  readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
 
-export class Merging implements TreeListener, LinkOwner {
+export class OtherTrees implements TreeListener, LinkOwner {
   #request: Request | undefined
   readonly #probes = new Map<LinkId, Probe>()
   #nextProbeMs = Infinity
@@ -84,7 +83,7 @@ export class Merging implements TreeListener, LinkOwner {
   /** The child that left to join a tree that outranks ours, and when it should have attached there. */
   #defector: { readonly address: Address; readonly askAtMs: number } | undefined
 
-  constructor(private readonly needs: MergingNeeds) {}
+  constructor(private readonly needs: OtherTreesNeeds) {}
 
   get isMerging(): boolean {
     return this.#request?.isAsked === true
@@ -117,21 +116,6 @@ export class Merging implements TreeListener, LinkOwner {
     this.#request = this.#defector = undefined
     this.#probes.clear()
     this.#nextProbeMs = Infinity
-  }
-
-  /**
-   * Whether this root must join the other one. If the logs are unrelated, their ages decide first. Otherwise the root
-   * that joins has the shorter log, then the smaller tree, then the later start, then the higher id.
-   */
-  weAreJuniorTo(other: TreeSize): boolean {
-    const { unreachable, children, role, self } = this.needs
-    const senior = this.needs.origins.senior(other)
-    if (senior !== undefined) return senior === 'they'
-    if (unreachable.mergeLength !== other.length) return unreachable.mergeLength < other.length
-    const size = children.treeSize()
-    if (size !== other.size) return size < other.size
-    if (role.rootSinceMs !== other.sinceMs) return role.rootSinceMs > other.sinceMs
-    return self.id > other.id
   }
 
   /**
@@ -168,7 +152,7 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   opened(link: LinkId): void {
-    const { links, question, time, retry } = this.needs
+    const { links, requestBuilder, time, retry } = this.needs
     const peer = links.get(link)
     const probe = this.#probes.get(link)
     if (peer === undefined) return
@@ -176,7 +160,7 @@ export class Merging implements TreeListener, LinkOwner {
     if (this.#request?.link === link) {
       this.#request.isAsked = true
       this.#request.deadlineMs = deadlineMs
-      const request = question.to(this.#request.address, { dry: false, root: true })
+      const request = requestBuilder.to(this.#request.address, { dry: false, root: true })
       links.send(link, this.#request.hidesLength ? { ...request, length: 0 } : request)
     } else if (probe !== undefined) {
       probe.deadlineMs = deadlineMs
@@ -185,12 +169,12 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   message(peer: PeerLink, message: ServerMessage): string | undefined {
-    const { deadpool, onAccepted } = this.needs
+    const { deadpool, attachment } = this.needs
     const { link, purpose, dialled } = peer
     const isRequest = purpose === 'merge'
     if (!isRequest && message.type === 'PROBE_RESULT') return this.#probeAnswered(link, message)
     if (isRequest && message.type === 'AUTHENTICATION_SUCCESS' && this.#request?.link === link) {
-      onAccepted(link, message)
+      attachment.accepted(link, message)
       return undefined
     }
     if (message.type === 'AUTHENTICATION_FAIL' && dialled !== undefined) {
@@ -206,7 +190,7 @@ export class Merging implements TreeListener, LinkOwner {
     }
     if (message.type === 'REFUSE' && message.why === 'restored' && dialled !== undefined)
       this.#noteRestoredCluster(dialled)
-    if (message.type === 'REFUSE' && message.why === 'senior') this.needs.unreachable.wasYieldedTo()
+    if (message.type === 'REFUSE' && message.why === 'senior') this.needs.seniority.wasYieldedTo()
     // The other root refused the merge this time; probing continues.
     this.#giveUp(link)
     return undefined
@@ -245,7 +229,7 @@ export class Merging implements TreeListener, LinkOwner {
 
   /** Answers another root's PROBE. */
   probed(link: LinkId, message: ServerMessageOf<'PROBE'>): void {
-    const { role, self, unreachable, children, deadpool, links, supportedLevels } = this.needs
+    const { role, self, seniority, children, deadpool, links, supportedLevels } = this.needs
     const { strict } = this.needs
     const mismatch = modeMismatch(self.address.name, strict?.join, message.address.name, message.strict)
     if (mismatch === undefined) {
@@ -258,7 +242,7 @@ export class Merging implements TreeListener, LinkOwner {
       links.send(link, { type: 'AUTHENTICATION_FAIL', info: incompatibility, versions: versionsWithLevels })
       links.close(link)
     } else if (role.isRoot) {
-      const own = { length: unreachable.mergeLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
+      const own = { length: seniority.mergeLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
       const root = { id: self.id, address: self.address }
       links.send(link, {
         type: 'PROBE_RESULT',
@@ -267,7 +251,7 @@ export class Merging implements TreeListener, LinkOwner {
         levels: supportedLevels.below(),
         origin: this.needs.origins.own(),
       })
-      if (message.id !== self.id && this.weAreJuniorTo(message)) this.askToMerge(message.address)
+      if (message.id !== self.id && seniority.weAreJuniorTo(message)) this.askToMerge(message.address)
     } else {
       const root = role.isOrphan ? undefined : deadpool.path.at(-1)
       links.send(link, { type: 'PROBE_RESULT', root, own: undefined })
@@ -289,7 +273,7 @@ export class Merging implements TreeListener, LinkOwner {
       if (dialled !== undefined) otherClusters.note(dialled, restoredRefusal, time.nowMs)
     } else if (typeof incompatibility === 'string') this.#cannotMergeWith(root.address, incompatibility)
     else if (own === undefined) this.#startProbe(root.address, dialled)
-    else if (this.weAreJuniorTo({ ...own, id: root.id, origin })) {
+    else if (this.needs.seniority.weAreJuniorTo({ ...own, id: root.id, origin })) {
       outbox.report({ event: 'merging', withRoot: root.id })
       this.askToMerge(root.address)
     }
@@ -360,7 +344,7 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   #sendProbe(link: LinkId): void {
-    const { links, self, unreachable, children, role, supportedLevels } = this.needs
+    const { links, self, seniority, children, role, supportedLevels } = this.needs
     const to = links.get(link)?.dialled
     if (to === undefined) return
     links.send(link, {
@@ -368,7 +352,7 @@ export class Merging implements TreeListener, LinkOwner {
       secret: to.secret,
       id: self.id,
       address: self.address,
-      length: unreachable.mergeLength,
+      length: seniority.mergeLength,
       size: children.treeSize(),
       sinceMs: role.rootSinceMs,
       levels: supportedLevels.below(),

@@ -7,10 +7,17 @@
  * own quarantine when it attaches again.
  */
 import { asEpoch, asPublisherId, EntryRun, type Epoch, type Lineage } from '@jwp/protocol'
-import { hasCaughtUpWith } from './caught-up.js'
-import type { EntryScreen, ReplicationHost } from '../host.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
+import type { SnapshotInstall } from '../pipeline/snapshot-install.js'
+import type { Uplink } from '../pipeline/uplink.js'
+import type { Children } from '../tree/children.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
+import { hasCaughtUpWith } from './caught-up.js'
+import type { EntryScreen, MergeHost } from './host.js'
+import type { Origins } from './origins.js'
 
 /**
  * This placeholder in the outbound queue records that the queued entries await the joined cluster's ACL check. It is
@@ -20,10 +27,15 @@ import type { TreeParts } from '../parts.js'
 const mark = { publisher: asPublisherId('quarantine'), n: 2, kind: 'barrier' } as const
 const empty = new Uint8Array(0)
 
-export interface QuarantineNeeds extends TreeParts {
-  readonly isSnapshotDue: () => boolean
-  /** Sends the whole queue to the parent. */
-  readonly resend: () => void
+export interface QuarantineNeeds extends Pick<Shared, 'platform' | 'self' | 'time'> {
+  readonly host: Pick<MergeHost, 'screening'>
+  readonly children: Pick<Children, 'all' | 'drop'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly uplink: Pick<Uplink, 'resendAll'>
+  readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>
+  readonly origins: Pick<Origins, 'ageOf' | 'isOlder'>
+  readonly log: Pick<Log, 'epochAt' | 'last'>
+  readonly queue: Pick<OutboundQueue, 'all' | 'get' | 'replace' | 'take'>
 }
 
 export class Quarantine implements TreeListener {
@@ -90,7 +102,7 @@ export class Quarantine implements TreeListener {
   tick(): void {
     if (!this.#hasCaughtUp()) return
     this.#end('complete')
-    this.needs.resend()
+    this.needs.uplink.resendAll()
   }
 
   nextDeadlineMs(): number | undefined {
@@ -114,11 +126,15 @@ export class Quarantine implements TreeListener {
 
   #hasCaughtUp(): boolean {
     if (this.#cluster === undefined || this.#awaited === undefined) return false
-    const { isSnapshotDue, host } = this.needs
-    return !isSnapshotDue() && !host.screening.isBusy && hasCaughtUpWith(this.#awaited, this.needs)
+    const { snapshotInstall, host, commit, log } = this.needs
+    return (
+      !snapshotInstall.isWaiting &&
+      !host.screening.isBusy &&
+      hasCaughtUpWith(this.#awaited, commit.applied, log)
+    )
   }
 
-  #end(rules: Parameters<ReplicationHost['screening']['screen']>[1]): void {
+  #end(rules: Parameters<MergeHost['screening']['screen']>[1]): void {
     const { queue, host } = this.needs
     this.#cluster = undefined
     queue.take(mark.publisher, mark.n, 1)

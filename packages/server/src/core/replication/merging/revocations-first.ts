@@ -17,24 +17,32 @@ import {
   type LogRun,
   type PendingEntry,
 } from '@jwp/protocol'
-import { hasCaughtUpWith } from './caught-up.js'
-import type { MessageScreen, MissingRevocations } from '../host.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
+import type { SnapshotInstall } from '../pipeline/snapshot-install.js'
+import type { Uplink } from '../pipeline/uplink.js'
+import type { OwnEntries } from '../publishers/own-entries.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { LogParts } from '../log/parts.js'
+import { hasCaughtUpWith } from './caught-up.js'
+import type { MergeHost, MessageScreen, MissingRevocations } from './host.js'
+import type { Quarantine } from './quarantine.js'
 
 /** The most truncations whose revocations are remembered, if the server never catches up between them. */
 const maxRecords = 8
 
-export interface RevocationsFirstNeeds extends Pick<
-  LogParts,
-  'commit' | 'host' | 'log' | 'options' | 'ownEntries' | 'queue' | 'role' | 'time'
-> {
-  readonly quarantine: { readonly isOn: boolean }
-  readonly isSnapshotDue: () => boolean
-  /** Queues these entries, to be logged before all others. */
-  readonly publishFirst: (runs: readonly EntryRun[]) => void
-  /** Sends the whole queue to the parent. */
-  readonly resend: () => void
+export interface RevocationsFirstNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly host: Pick<MergeHost, 'finishedJobs' | 'mergeScreen' | 'tables'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly ownEntries: Pick<OwnEntries, 'apart'>
+  readonly uplink: Pick<Uplink, 'publishFirst' | 'resendAll'>
+  readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>
+  readonly quarantine: Pick<Quarantine, 'isOn'>
+  readonly log: Log
+  readonly queue: Pick<OutboundQueue, 'all' | 'has' | 'replace'>
+  readonly role: Pick<RoleKeeper, 'isOrphan'>
 }
 
 /** The entries that merges have removed after `common`, with their old timestamps. */
@@ -90,7 +98,7 @@ export class RevocationsFirst implements TreeListener {
   /** Must run after our log is truncated. */
   parentFound({ answer }: ParentFound): void {
     if (this.needs.quarantine.isOn) this.#records = []
-    else if (!this.needs.isSnapshotDue()) this.#forgetLogged()
+    else if (!this.needs.snapshotInstall.isWaiting) this.#forgetLogged()
     const { users = 0, messages = 0 } = answer.revoked ?? {}
     if (this.needs.quarantine.isOn || Math.max(users, messages) <= (this.#branch?.common ?? 0))
       this.#branch = undefined
@@ -109,9 +117,9 @@ export class RevocationsFirst implements TreeListener {
   }
 
   tick(): void {
-    const { resend, time } = this.needs
+    const { uplink, time } = this.needs
     if (this.nextDeadlineMs() === time.nowMs) {
-      if (this.#screenBranch()) resend()
+      if (this.#screenBranch()) uplink.resendAll()
       this.#publishCopies()
     } else if (this.#branch !== undefined && this.#isLoggedAgain(this.#branch)) this.#branch = undefined
   }
@@ -122,12 +130,12 @@ export class RevocationsFirst implements TreeListener {
   }
 
   #publishCopies(): void {
-    const { host, ownEntries, publishFirst } = this.needs
+    const { host, ownEntries, uplink } = this.needs
     this.#awaited = undefined
     // The records stay until the copies are logged, since another parent would get the queue in its usual order.
     this.#forgetLogged()
     const copies = [...this.#records.flatMap((missing) => missing()), ...host.finishedJobs.entries()]
-    if (copies.length > 0) publishFirst(ownEntries.apart(copies))
+    if (copies.length > 0) uplink.publishFirst(ownEntries.apart(copies))
   }
 
   #isLoggedAgain({ runs }: Branch): boolean {
@@ -161,8 +169,8 @@ export class RevocationsFirst implements TreeListener {
   }
 
   #hasCaughtUp(): boolean {
-    if (this.#awaited === undefined || this.needs.isSnapshotDue()) return false
-    return hasCaughtUpWith(this.#awaited, this.needs)
+    if (this.#awaited === undefined || this.needs.snapshotInstall.isWaiting) return false
+    return hasCaughtUpWith(this.#awaited, this.needs.commit.applied, this.needs.log)
   }
 
   #forgetLogged(): void {

@@ -6,10 +6,11 @@
  */
 import type { LinkId, ServerMessageOf } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
+import type { Shared } from '../../base/shared.js'
+import type { LinkTable } from '../links/link-table.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Child } from '../tree/child.js'
 import type { TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
 
 /**
  * How long a receipt waits to be piggybacked on a LOG message. A higher value saves frames when the log is slow to
@@ -36,7 +37,8 @@ interface Receipts {
   isLate: boolean
 }
 
-export interface BatchReceiptsNeeds extends Pick<TreeParts, 'links' | 'time'> {
+export interface BatchReceiptsNeeds extends Pick<Shared, 'time'> {
+  readonly links: Pick<LinkTable, 'send'>
   readonly persistence: Pick<Persistence, 'onceStored' | 'whenStored'>
 }
 

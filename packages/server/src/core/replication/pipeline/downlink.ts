@@ -5,27 +5,33 @@
  * entries that an election may truncate.
  */
 import {
-  type LinkId,
-  type LogIndex,
-  type LogRun,
-  type ServerMessageOf,
   bytesOf,
   countOf,
   inBatches,
   maxBatchBytes,
+  type LinkId,
+  type LogIndex,
+  type LogRun,
+  type ServerMessageOf,
 } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
+import type { Shared } from '../../base/shared.js'
+import { SharedSteps } from '../../base/turn-budget.js'
+import type { Commit } from '../commit/commit.js'
+import type { InSyncChildren } from '../commit/in-sync-children.js'
+import type { StabilityDemand } from '../commit/stability-demand.js'
+import type { StableIndex } from '../commit/stable-index.js'
+import type { LevelGuard } from '../levels/level-guard.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { LiveTraffic } from '../log/live-traffic.js'
+import type { LogFollower } from '../log/log-follower.js'
+import type { Log } from '../log/log.js'
 import type { Child } from '../tree/child.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { ChildJoined, TreeListener } from '../tree/tree-listener.js'
 import type { BatchReceipts } from './batch-receipts.js'
 import { CatchUpWindow } from './catch-up-window.js'
-import type { InSyncChildren } from '../commit/in-sync-children.js'
-import type { LevelGuard } from '../levels/level-guard.js'
-import type { LiveTraffic } from '../log/live-traffic.js'
-import type { LogFollower } from '../log/log-follower.js'
-import { SharedSteps } from '../../base/turn-budget.js'
-import { baseSnapshot, SnapshotParts, type Snapshot } from './snapshot-parts.js'
-import type { TreeParts } from '../parts.js'
+import { baseSnapshot, SnapshotParts, type BaseSnapshotNeeds, type Snapshot } from './snapshot-parts.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
@@ -62,7 +68,15 @@ interface Cursor {
   window: CatchUpWindow | undefined
 }
 
-export interface DownlinkNeeds extends TreeParts {
+export interface DownlinkNeeds extends Pick<Shared, 'options' | 'time' | 'turnBudget' | 'turnChanges'> {
+  readonly links: Pick<LinkTable, 'get' | 'send'>
+  readonly commit: Pick<Commit, 'index'>
+  readonly stable: Pick<StableIndex, 'index'>
+  readonly log: Pick<Log, 'base' | 'baseline' | 'coldEnd' | 'last' | 'mixedRunsBetween'>
+  readonly role: Pick<RoleKeeper, 'isRoot'>
+  readonly demand: Pick<StabilityDemand, 'upTo'>
+  readonly clusterLevel: BaseSnapshotNeeds['clusterLevel']
+  readonly host: BaseSnapshotNeeds['host']
   readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly receipts: Pick<BatchReceipts, 'take'>
   readonly inSync: Pick<InSyncChildren, 'awaitAck'>

@@ -1,20 +1,42 @@
 /** Appends the log received from the parent, and acknowledges it. */
 import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
-import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Commit } from '../commit/commit.js'
+import type { StabilityDemand } from '../commit/stability-demand.js'
+import type { StableIndex } from '../commit/stable-index.js'
+import type { LinkTable } from '../links/link-table.js'
 import type { LogFollower } from '../log/log-follower.js'
-import type { SessionExpiry } from '../publishers/publisher-expiry.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
+import type { PublisherExpiry } from '../publishers/publisher-expiry.js'
+import type { Persistence } from '../storage/persistence.js'
+import type { WallClock } from '../time/wall-clock.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { Forks } from './forks.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
-import type { LogParts } from '../log/parts.js'
 
-export interface LogIntakeNeeds extends LogParts {
+export interface LogIntakeNeeds {
+  readonly outbox: Effects<never>
+  readonly links: Pick<LinkTable, 'send'>
+  readonly commit: Pick<Commit, 'learned'>
+  readonly stable: Pick<StableIndex, 'moveTo'>
+  readonly wallClock: Pick<WallClock, 'received'>
+  readonly persistence: Pick<Persistence, 'onceStored'>
+  readonly forks: Pick<Forks, 'isQuarantined' | 'overtaken'>
+  readonly log: Pick<Log, 'append' | 'base' | 'epochAt' | 'last' | 'lastEpochNumber' | 'marksOf'>
+  readonly queue: Pick<OutboundQueue, 'removeUpTo' | 'size' | 'take'>
+  readonly role: Pick<RoleKeeper, 'parentLink'>
+  readonly terms: Pick<Terms, 'saw'>
+  readonly demand: Pick<StabilityDemand, 'learned'>
   readonly truncation: Pick<Truncation, 'truncateTo' | 'replaced'>
   readonly uplink: Pick<Uplink, 'again' | 'held'>
-  readonly quarantine: { readonly isOn: boolean }
-  readonly expiry: Pick<SessionExpiry, 'appended'>
-  /** Called when log entries arrive from the parent. @throws RangeError when a snapshot must come first */
-  readonly onLogBegins: () => void
+  readonly expiry: Pick<PublisherExpiry, 'appended'>
+  /** @throws RangeError when a snapshot must come first */
+  readonly snapshotInstall: { logBegins(): void }
 }
 
 export class LogIntake implements TreeListener, LogFollower {
@@ -54,8 +76,8 @@ export class LogIntake implements TreeListener, LogFollower {
 
   /** @throws RangeError or LogGap when it does not continue our log */
   received(message: ServerMessageOf<'LOG'>): void {
-    const { log, commit, truncation, uplink, stable, demand, onLogBegins } = this.needs
-    onLogBegins()
+    const { log, commit, truncation, uplink, stable, demand, snapshotInstall } = this.needs
+    snapshotInstall.logBegins()
     if (message.from < 1) throw new RangeError('LOG begins before the first entry')
     if (message.from > log.last + 1)
       throw new RangeError(`LOG begins at ${message.from}, ours ends at ${log.last}`)
@@ -136,10 +158,10 @@ export class LogIntake implements TreeListener, LogFollower {
    * @returns the offset at which they end
    */
   #dequeue(run: LogRun, from: number): number {
-    const { queue, truncation, quarantine, host } = this.needs
+    const { queue, truncation, forks } = this.needs
     const end = publisherEnd(run, from)
     const queued = queue.take(publisherAt(run, from), numberAt(run, from), end - from)
-    if (quarantine.isOn) host.screening.overtaken(queued, run)
+    if (forks.isQuarantined) forks.overtaken(queued, run)
     else if (queued.some(({ hadPlace }) => hadPlace))
       this.#replaced += truncation.replaced(queued, run.slice(from, end))
     return end

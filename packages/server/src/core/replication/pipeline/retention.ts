@@ -1,12 +1,17 @@
 /** Drops entries that every server has, once they exceed the retention's age or size limit. */
 import type { LogIndex } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { StableIndex } from '../commit/stable-index.js'
+import type { LogFollower } from '../log/log-follower.js'
+import type { LogProjections } from '../log/log-projection.js'
+import type { Log } from '../log/log.js'
+import { entryOverheadBytes } from '../log/run-size.js'
+import type { Persistence } from '../storage/persistence.js'
 import type { Downlink } from './downlink.js'
 import { EntryAges } from './entry-ages.js'
-import type { LogFollower } from '../log/log-follower.js'
-import { entryOverheadBytes } from '../log/log.js'
-import type { UnreachableServers } from '../merging/merge-retention.js'
-import type { OldEntries } from '../host.js'
-import type { LogParts } from '../log/parts.js'
+import type { Forks } from './forks.js'
+import type { OldEntries, PipelineHost } from './host.js'
 
 /** Retention lasts minutes, so checking once a second is enough. */
 const dropEveryMs = 1_000
@@ -34,9 +39,18 @@ export type LogHold =
   /** The entry is in the backlog of this offline user or device. */
   | { readonly by: 'reader'; readonly recipient: string }
 
-export interface RetentionNeeds extends LogParts {
+export interface RetentionNeeds extends Pick<Shared, 'options' | 'time' | 'turnBudget'> {
+  readonly host: Pick<
+    PipelineHost,
+    'droppedPublishers' | 'historyWriter' | 'logMemory' | 'publishers' | 'tables'
+  >
+  readonly commit: Pick<Commit, 'applied'>
+  readonly stable: Pick<StableIndex, 'index'>
+  readonly persistence: Pick<Persistence, 'dropped'>
+  readonly forks: Pick<Forks, 'keepsLog'>
+  readonly log: Pick<Log, 'base' | 'bytes' | 'dropTo' | 'last' | 'mixedRunsBetween'>
+  readonly projections: Pick<LogProjections, 'settle'>
   readonly downlink: Pick<Downlink, 'sentToAll'>
-  readonly unreachable: Pick<UnreachableServers, 'check' | 'keepsLog'>
 }
 
 export class Retention implements LogFollower {
@@ -103,13 +117,12 @@ export class Retention implements LogFollower {
       host.logMemory.excessUpTo > log.base
     this.#nextDropMs = time.nowMs + (isFull ? dropOftenMs : dropEveryMs)
     this.#ages.sample(log.last, time.nowMs)
-    this.needs.unreachable.check()
+    const keepsLog = this.needs.forks.keepsLog()
     const { retentionMs, backlogMs } = options.limits
     const old = {
       oldUpTo: this.#ages.lastOlderThan(retentionMs),
       oldInBacklogUpTo: this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs)),
     }
-    const { keepsLog } = this.needs.unreachable
     const { upTo, isAll } = this.#nextStep(keepsLog ? nothingOld : old)
     const stored = host.historyWriter.take(upTo, old)
     this.#hasMore = !isAll || stored < upTo

@@ -7,21 +7,31 @@
  * not stop the cluster: the root falls back to hybrid time and keeps retrying.
  */
 import {
+  isTimestamp,
+  LogRun,
+  timestampAtUnixMs,
   type ClockAddress,
   type EntryRun,
   type Epoch,
   type PublisherId,
   type Timestamp,
-  isTimestamp,
-  LogRun,
-  timestampAtUnixMs,
 } from '@jwp/protocol'
 import { isShort, joinedInLog } from '@jwp/protocol/internal'
-import type { TreeListener } from '../tree/tree-listener.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { StabilityDemand } from '../commit/stability-demand.js'
+import type { Timers } from '../links/timers.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { NumberRestoration } from '../publishers/number-restoration.js'
-import type { SessionExpiry } from '../publishers/publisher-expiry.js'
+import type { PublisherExpiry } from '../publishers/publisher-expiry.js'
+import type { Persistence } from '../storage/persistence.js'
+import type { ClockChoice } from '../time/clock-choice.js'
 import { TimestampReserve } from '../time/timestamp-reserve.js'
-import type { LogParts } from '../log/parts.js'
+import type { WallClock } from '../time/wall-clock.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { TreeListener } from '../tree/tree-listener.js'
+import type { PipelineHost } from './host.js'
 
 /**
  * Limits the entries sequenced per turn. Long turns delay heartbeats, so that neighbours mistake a busy root for a dead
@@ -54,6 +64,19 @@ interface ReadyNumbers {
   count: number
 }
 
+/** Request timestamps from the clock, connecting if needed. The core handles the timeout. */
+export interface ClockEffect {
+  readonly type: 'ask-clock'
+  readonly clock: ClockAddress
+  readonly nonce: number
+  readonly count: number
+  readonly atLeast: Timestamp
+  /**
+   * The clock has timed out repeatedly, so replace a connection on which a request went unanswered: it may be dead.
+   */
+  readonly anew?: true
+}
+
 export type ClockAnswer =
   | {
       readonly type: 'clock-granted'
@@ -80,8 +103,18 @@ const maxRefusalLength = 1_024
 
 type AnswerOf<Type extends ClockAnswer['type']> = Extract<ClockAnswer, { type: Type }>
 
-export interface SequencerNeeds extends LogParts {
-  readonly expiry: Pick<SessionExpiry, 'appended'>
+export interface SequencerNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly outbox: Effects<ClockEffect>
+  readonly host: Pick<PipelineHost, 'conditions'>
+  readonly timers: Pick<Timers, 'clockTimeoutMs' | 'knownClockTimeoutMs'>
+  readonly wallClock: Pick<WallClock, 'granted' | 'hybridMs'>
+  readonly persistence: Pick<Persistence, 'isBehind'>
+  readonly log: Pick<Log, 'append' | 'last' | 'lastNumber' | 'lastTimestamp' | 'marksOf'>
+  readonly queue: Pick<OutboundQueue, 'lastFrom' | 'publishers' | 'removeUpTo' | 'runFrom' | 'take'>
+  readonly role: Pick<RoleKeeper, 'isRoot' | 'now'>
+  readonly demand: Pick<StabilityDemand, 'sequenced'>
+  readonly clocks: ClockChoice
+  readonly expiry: Pick<PublisherExpiry, 'appended'>
   readonly restoration: Pick<NumberRestoration, 'delaysEntriesOf' | 'delaysSkip'>
 }
 
@@ -418,7 +451,7 @@ export class Sequencer implements TreeListener {
       }
     }
     this.#appendShort()
-    this.needs.demand.placed(this.needs.log.last, this.isIdle)
+    this.needs.demand.sequenced(this.needs.log.last, this.isIdle)
   }
 
   #appendRun(waiting: EntryRun, epoch: Epoch, timestamp: Timestamp): void {

@@ -3,31 +3,53 @@
  * base and tables replace our whole state atomically.
  */
 import {
+  lineageEnd,
+  maxSnapshotBytes,
   type LogIndex,
   type PublisherId,
   type PublisherMark,
   type ServerMessageOf,
   type SnapshotRows,
-  lineageEnd,
-  maxSnapshotBytes,
 } from '@jwp/protocol'
-import type { ReplicationHost } from '../host.js'
-import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { LogIntake } from './log-intake.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { LogFollower } from '../log/log-follower.js'
+import type { LogProjections } from '../log/log-projection.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import { restoring, type DroppedBranch } from '../log/publisher-numbers.js'
+import type { OwnEntries } from '../publishers/own-entries.js'
+import type { Persistence } from '../storage/persistence.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { PipelineHost } from './host.js'
+import type { LogIntake } from './log-intake.js'
 import { SnapshotIntake } from './snapshot-intake.js'
 import type { Snapshot } from './snapshot-parts.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
-import type { LogParts } from '../log/parts.js'
 
-export interface SnapshotInstallNeeds extends LogParts {
+export interface SnapshotInstallNeeds extends Pick<Shared, 'options' | 'self' | 'turnBudget'> {
+  readonly host: Pick<
+    PipelineHost,
+    'cursors' | 'describeDropped' | 'expiredPublishers' | 'publishers' | 'tables'
+  >
+  readonly outbox: Effects<never>
+  readonly children: Pick<Children, 'all' | 'drop'>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly persistence: Pick<Persistence, 'restarted'>
+  readonly ownEntries: Pick<OwnEntries, 'skip'>
+  readonly log: Pick<Log, 'base' | 'baseline' | 'commonWith' | 'lastNumber' | 'lineageUpTo' | 'restart'>
+  readonly queue: Pick<OutboundQueue, 'publishers' | 'take'>
+  readonly projections: Pick<LogProjections, 'endRestart' | 'restart'>
+  readonly followers: Pick<LogFollower, 'restartAt'>
   readonly truncation: Pick<Truncation, 'truncateTo'>
   readonly intake: Pick<LogIntake, 'acknowledgeAll'>
   readonly uplink: Pick<Uplink, 'again'>
 }
 
-type Staging = ReturnType<ReplicationHost['tables']['stage']>
+type Staging = ReturnType<PipelineHost['tables']['stage']>
 
 /** The most terms of the replaced log that a `skip` entry lists, which keeps the entry small. */
 const maxOriginTerms = 100

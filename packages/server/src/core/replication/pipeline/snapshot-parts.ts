@@ -4,8 +4,9 @@
  */
 import { splitRows, type ServerMessageOf, type SnapshotRows } from '@jwp/protocol'
 import type { Steps } from '../../base/turn-budget.js'
-import type { ReplicationHost } from '../host.js'
-import type { TreeParts } from '../parts.js'
+import type { ClusterLevel } from '../levels/cluster-level.js'
+import type { Log } from '../log/log.js'
+import type { PipelineHost } from './host.js'
 
 /** A complete snapshot, as if it fitted in one message. */
 export type Snapshot = Omit<ServerMessageOf<'SNAPSHOT'>, 'type' | 'parts'>
@@ -36,8 +37,10 @@ export class SnapshotParts {
   }
 }
 
-export interface BaseSnapshotNeeds extends Pick<TreeParts, 'log' | 'clusterLevel'> {
-  readonly host: { readonly tables: Pick<ReplicationHost['tables'], 'at'> }
+export interface BaseSnapshotNeeds {
+  readonly clusterLevel: Pick<ClusterLevel, 'at'>
+  readonly log: Pick<Log, 'base' | 'baseline'>
+  readonly host: { readonly tables: Pick<PipelineHost['tables'], 'at'> }
 }
 
 /** The state at the start of the retained log, as of the call. With the log, it is all that a server knows. */

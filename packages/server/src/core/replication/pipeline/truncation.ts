@@ -2,17 +2,28 @@
  * Truncates the log and requeues the entries that the new root lacks. All healing is this one operation: attach,
  * truncate to the common prefix, resend.
  */
-import { type LogIndex, type LogRun, countOf, EntryRun, epochNumber, noPublisher } from '@jwp/protocol'
+import { countOf, EntryRun, epochNumber, noPublisher, type LogIndex, type LogRun } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
+import type { Commit } from '../commit/commit.js'
+import type { LogFollower } from '../log/log-follower.js'
+import type { LogProjections } from '../log/log-projection.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import type { TreeParts } from '../parts.js'
+import type { Forks } from './forks.js'
+import type { PipelineHost } from './host.js'
 
-export interface TruncationNeeds extends TreeParts {
-  /** Strict mode: the last term that began with an operator's promotion. */
-  readonly promotedTerm: () => number | undefined
-  /** Called before entries after `end` are removed that have been applied. */
-  readonly beforeUndo: (end: LogIndex) => void
-  /** Called once removed entries are in the queue again. */
-  readonly requeued: (removed: readonly LogRun[]) => void
+export interface TruncationNeeds {
+  readonly outbox: Effects<never>
+  readonly host: Pick<PipelineHost, 'conditions'>
+  readonly commit: Pick<Commit, 'applied' | 'index'>
+  readonly forks: Pick<Forks, 'beforeUndo' | 'requeued'>
+  readonly log: Pick<Log, 'base' | 'last' | 'truncateTo'>
+  readonly queue: Pick<OutboundQueue, 'add'>
+  readonly projections: Pick<LogProjections, 'beforeTruncation' | 'numbersReused' | 'truncateTo'>
+  readonly followers: Pick<LogFollower, 'truncateTo'>
+  /** `promotedTerm` is the last term that began with an operator's promotion. */
+  readonly strict?: { readonly promotedTerm: number | undefined } | undefined
 }
 
 export class Truncation implements TreeListener {
@@ -27,7 +38,7 @@ export class Truncation implements TreeListener {
   truncateTo(end: LogIndex): EntryRun[] {
     const { log, commit, followers, projections, outbox } = this.needs
     if (end >= log.last) return []
-    if (end < commit.applied) this.needs.beforeUndo(end)
+    if (end < commit.applied) this.needs.forks.beforeUndo(end)
     projections.beforeTruncation(Math.max(end, log.base))
     const removed = log.truncateTo(end)
     if (removed.length === 0) return []
@@ -46,8 +57,8 @@ export class Truncation implements TreeListener {
    * know.
    */
   #withOutcomes(removed: readonly LogRun[], isAnyCommitted: boolean): readonly LogRun[] {
-    const { host, promotedTerm } = this.needs
-    const term = promotedTerm()
+    const { host, strict } = this.needs
+    const term = strict?.promotedTerm
     if (term === undefined) return removed
     const earlier = removed.filter(({ epoch }) => epochNumber(epoch) < term)
     return [...host.conditions!.afterPromotion(earlier, isAnyCommitted), ...removed.slice(earlier.length)]
@@ -56,7 +67,7 @@ export class Truncation implements TreeListener {
   #requeue(removed: readonly LogRun[]): EntryRun[] {
     const pending = removed.filter(({ publisher }) => publisher !== noPublisher)
     for (const run of pending) this.needs.queue.add(EntryRun.cut(run))
-    this.needs.requeued(pending)
+    this.needs.forks.requeued(pending)
     return pending
   }
 

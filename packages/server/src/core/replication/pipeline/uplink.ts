@@ -3,20 +3,29 @@
  * the root, and each confirms that to its child (`batch-receipts.ts`).
  */
 import {
+  inBatches,
+  maxBatchBytes,
   type EntryRun,
   type LinkId,
   type NumberRange,
   type PendingEntry,
   type PublisherId,
   type ServerMessageOf,
-  inBatches,
-  maxBatchBytes,
 } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
+import type { StabilityDemand } from '../commit/stability-demand.js'
+import type { LevelGuard } from '../levels/level-guard.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
+import type { WallClock } from '../time/wall-clock.js'
+import type { Children } from '../tree/children.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { TreeListener } from '../tree/tree-listener.js'
 import type { BatchReceipts } from './batch-receipts.js'
-import type { LevelGuard } from '../levels/level-guard.js'
+import type { Forks } from './forks.js'
+import type { PipelineHost } from './host.js'
 import type { Sequencer } from './sequencer.js'
-import type { TreeParts } from '../parts.js'
 
 /**
  * A batch of entries that the parent has not confirmed yet. `own` has the sequence numbers of those that were published
@@ -27,12 +36,19 @@ interface SentBatch {
   readonly own: readonly NumberRange[]
 }
 
-export interface UplinkNeeds extends TreeParts {
+export interface UplinkNeeds extends Pick<Shared, 'options'> {
+  readonly host: Pick<PipelineHost, 'publishers'>
+  readonly links: Pick<LinkTable, 'get' | 'send'>
+  readonly children: Pick<Children, 'get'>
+  readonly wallClock: Pick<WallClock, 'published'>
+  readonly forks: Pick<Forks, 'holdsQueue'>
+  readonly log: Pick<Log, 'has' | 'lastNumber'>
+  readonly queue: OutboundQueue
+  readonly role: Pick<RoleKeeper, 'isOrphan' | 'isRoot' | 'parentLink'>
+  readonly demand: Pick<StabilityDemand, 'ask' | 'takePending'>
   readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
   readonly sequencer: Pick<Sequencer, 'arrived' | 'arrivedFirst'>
   readonly levelGuard: Pick<LevelGuard, 'parentCanRead'>
-  /** Whether nothing may be sent to the parent until its log has been applied here. */
-  readonly isHeldBack: () => boolean
 }
 
 export class Uplink implements TreeListener {
@@ -134,6 +150,10 @@ export class Uplink implements TreeListener {
 
   /** A new parent holds none of our entries yet. */
   parentFound(): void {
+    this.resendAll()
+  }
+
+  resendAll(): void {
     this.parentLost()
     this.#fresh = this.needs.queue.all()
     // All queued entries are resent, so discard the list of newly published ones. Ask for a prompt confirmation, since
@@ -171,7 +191,7 @@ export class Uplink implements TreeListener {
     const { role, links, host, demand, options, levelGuard } = this.needs
     const maxEntries = options.limits.batchEntries
     const parent = role.parentLink
-    if (parent === undefined || this.#fresh.length === 0 || this.needs.isHeldBack()) return
+    if (parent === undefined || this.#fresh.length === 0 || this.needs.forks.holdsQueue) return
     // While the parent's socket is blocked, leave the entries in the outbound queue, which is bounded. Sending would
     // put a second copy in the socket's buffer, which is not.
     if (links.get(parent)?.blockedSinceMs !== undefined) return

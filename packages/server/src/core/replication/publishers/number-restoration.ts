@@ -4,9 +4,21 @@
  * subscribers get no gap.
  */
 import type { LogIndex, LogRun, PendingEntry, PublisherId, PublisherMark } from '@jwp/protocol'
+import type { Commit } from '../commit/commit.js'
 import type { LogFollower } from '../log/log-follower.js'
-import type { LogParts } from '../log/parts.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import { restoring } from '../log/publisher-numbers.js'
+import type { PublishersHost } from './host.js'
+import type { OwnEntries } from './own-entries.js'
+
+export interface NumberRestorationNeeds {
+  readonly host: Pick<PublishersHost, 'expiredPublishers'>
+  readonly commit: Pick<Commit, 'applied'>
+  readonly ownEntries: Pick<OwnEntries, 'skip'>
+  readonly log: Pick<Log, 'isRestoring' | 'last' | 'lastNumber' | 'marksOf' | 'numbersBefore'>
+  readonly queue: Pick<OutboundQueue, 'lowest'>
+}
 
 export class NumberRestoration implements LogFollower {
   /**
@@ -19,7 +31,7 @@ export class NumberRestoration implements LogFollower {
    */
   readonly #unapplied = new Map<PublisherId, readonly [lastNumber: number, index: LogIndex]>()
 
-  constructor(private readonly needs: LogParts) {}
+  constructor(private readonly needs: NumberRestorationNeeds) {}
 
   restore(marks: readonly PublisherMark[]): void {
     const fresh = marks.filter(([publisher, n]) => this.#inFlight.get(publisher) !== n)

@@ -3,6 +3,8 @@
  * entries, such as registrations, logins and no-ops. The server numbers them, which preserves their arrival order.
  */
 import {
+  asPublisherId,
+  EntryRun,
   type EntryKind,
   type FinishedLines,
   type LogEntry,
@@ -11,13 +13,13 @@ import {
   type PublisherId,
   type PublisherMark,
   type TopicStretch,
-  asPublisherId,
-  EntryRun,
 } from '@jwp/protocol'
 import { runsOfLines } from '@jwp/protocol/internal'
+import type { Shared } from '../../base/shared.js'
 import type { LogProjection } from '../log/log-projection.js'
-import type { DroppedBranch, restoring } from '../log/publisher-numbers.js'
-import type { TreeParts } from '../parts.js'
+import type { Log } from '../log/log.js'
+import { restoring, type DroppedBranch } from '../log/publisher-numbers.js'
+import type { PublishersHost } from './host.js'
 
 /**
  * The most publishers per `skip` entry. At about 100 bytes each, this keeps the entry near the maximum message size.
@@ -29,16 +31,14 @@ type Message = Pick<PendingEntry, 'body' | 'retain' | 'topic'>
 /** Called once, when the entry is applied here for the first time. */
 export type WhenApplied = (index: LogIndex) => void
 
-export interface OwnEntriesNeeds extends Pick<TreeParts, 'log' | 'platform' | 'random' | 'self'> {
-  /**
-   * Queues a batch of entries for the log. Returns false, with no effect, if any of their sequence numbers is already
-   * used.
-   */
-  readonly publish: (run: EntryRun) => boolean
-  /** Like `publish`, for a single message. */
-  readonly publishMessage: (publisher: PublisherId, n: number, message: Message) => boolean
-  /** Called when this server's entries about its users turn out to be missing from the log. */
-  readonly onForgotten: () => void
+export interface OwnEntriesNeeds extends Pick<Shared, 'platform' | 'random' | 'self'> {
+  readonly host: Pick<PublishersHost, 'publishers'>
+  readonly log: Pick<Log, 'lastNumber' | 'marksOf'>
+  /** Queues entries for the log. Returns false, with no effect, if any of their sequence numbers is already used. */
+  readonly uplink: {
+    publish(run: EntryRun): boolean
+    publishMessage(publisher: PublisherId, n: number, message: Message): boolean
+  }
 }
 
 export class OwnEntries implements LogProjection {
@@ -66,10 +66,10 @@ export class OwnEntries implements LogProjection {
 
   /** @returns the entry's number */
   publishActivity(message: Message): number {
-    const { self, publishMessage } = this.needs
+    const { self, uplink } = this.needs
     let n = ++this.#count
     // Skip numbers that are already taken, as in `#publish`.
-    while (!publishMessage(self.publisher, n, message)) n = ++this.#count
+    while (!uplink.publishMessage(self.publisher, n, message)) n = ++this.#count
     this.#lastTopic = message.topic
     return (this.#lastMessageN = n)
   }
@@ -84,9 +84,9 @@ export class OwnEntries implements LogProjection {
 
   /** Publishes a batch of messages. @param topics must give a topic for every message */
   publishLines(lines: FinishedLines, topics: readonly TopicStretch[]): void {
-    const { self, publish } = this.needs
+    const { self, uplink } = this.needs
     for (const run of runsOfLines(self.publisher, this.#count + 1, lines, topics))
-      if (run.firstN === this.#count + 1 && publish(run)) this.#count = run.lastN
+      if (run.firstN === this.#count + 1 && uplink.publish(run)) this.#count = run.lastN
       else for (let k = 0; k < run.count; k++) this.publishActivity(run.pendingAt(k))
   }
 
@@ -95,11 +95,11 @@ export class OwnEntries implements LogProjection {
    * since an entry under this server's own id could itself be stuck behind a gap.
    */
   skip(marks: readonly PublisherMark[], origin?: DroppedBranch | typeof restoring): void {
-    const { platform, publish } = this.needs
+    const { platform, uplink } = this.needs
     for (let from = 0; from < marks.length; from += maxMarksPerEntry) {
       const some = marks.slice(from, from + maxMarksPerEntry)
       const body = platform.encodeUtf8(JSON.stringify(origin === undefined ? some : [...some, origin]))
-      publish(this.apart([{ kind: 'skip', body }])[0]!)
+      uplink.publish(this.apart([{ kind: 'skip', body }])[0]!)
     }
   }
 
@@ -132,11 +132,11 @@ export class OwnEntries implements LogProjection {
    * broker republish its users' state.
    */
   #skipped(entry: LogEntry, index: LogIndex): void {
-    const { log, self, onForgotten } = this.needs
+    const { log, self, host } = this.needs
     for (const [publisher, last] of log.marksOf(entry)) {
       if (publisher !== self.publisher) continue
       this.#passed(last, index)
-      onForgotten()
+      host.publishers.ownEntriesLost()
     }
   }
 
@@ -145,9 +145,9 @@ export class OwnEntries implements LogProjection {
    * same server id are skipped, or the entry would be dropped as a duplicate.
    */
   #publish(entry: Omit<PendingEntry, 'publisher' | 'n'>): number {
-    const { self, publish } = this.needs
+    const { self, uplink } = this.needs
     let n = ++this.#count
-    while (!publish(EntryRun.of({ publisher: self.publisher, n, ...entry }))) n = ++this.#count
+    while (!uplink.publish(EntryRun.of({ publisher: self.publisher, n, ...entry }))) n = ++this.#count
     return n
   }
 

@@ -9,21 +9,26 @@
  * lifetime: the log's retention time.
  */
 import {
+  lineageEnd,
+  noPublisher,
+  unixMsOfTimestamp,
   type LogRun,
   type PublisherId,
   type PublisherMark,
   type Timestamp,
-  lineageEnd,
-  noPublisher,
-  unixMsOfTimestamp,
 } from '@jwp/protocol'
 import { levelSix, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
-import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { Shared } from '../../base/shared.js'
 import type { LevelGate } from '../levels/level-gate.js'
 import type { LogFollower } from '../log/log-follower.js'
-import type { NumberRestoration } from './number-restoration.js'
-import type { LogParts } from '../log/parts.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import { makesNumbersJump } from '../log/publisher-numbers.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
+import type { PublishersHost } from './host.js'
+import type { NumberRestoration } from './number-restoration.js'
+import type { OwnEntries } from './own-entries.js'
 
 /** Publishers per entry, at about 100 bytes each. */
 const maxPerEntry = 1_000
@@ -45,12 +50,17 @@ interface LastSeen {
   atMs: number
 }
 
-export interface SessionExpiryNeeds extends LogParts {
+export interface PublisherExpiryNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
+  readonly host: Pick<PublishersHost, 'cursors' | 'publisherQuota' | 'publishers'>
+  readonly ownEntries: Pick<OwnEntries, 'publishJson'>
+  readonly log: Log
+  readonly queue: Pick<OutboundQueue, 'lowest' | 'publishers'>
+  readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly levelGate: Pick<LevelGate, 'open'>
   readonly restoration: Pick<NumberRestoration, 'appended' | 'restore'>
 }
 
-export class SessionExpiry implements LogFollower, TreeListener {
+export class PublisherExpiry implements LogFollower, TreeListener {
   readonly #seen = new Map<PublisherId, LastSeen>()
   #nextScanMs = 0
   #nextKeepMs = 0
@@ -65,7 +75,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
    */
   #sentBeforeCatchUp: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
-  constructor(private readonly needs: SessionExpiryNeeds) {}
+  constructor(private readonly needs: PublisherExpiryNeeds) {}
 
   parentFound({ answer }: ParentFound): void {
     const publishers = new Set(this.needs.queue.publishers())

@@ -3,7 +3,10 @@
  * children until the disk has recovered, and hands over its own while the disk is slow. It does not exit, because a
  * fault of shared storage would then stop every server.
  */
-import type { LogParts } from '../log/parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Persistence } from './persistence.js'
 
 /**
  * The disk timeout is measured as this many consecutive timers, so that a pause of this process uses up at most one of
@@ -11,11 +14,11 @@ import type { LogParts } from '../log/parts.js'
  */
 const steps = 4
 
-export interface DiskWatchNeeds extends Pick<
-  LogParts,
-  'options' | 'outbox' | 'persistence' | 'role' | 'time'
-> {
-  readonly onChanged: () => void
+export interface DiskWatchNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly persistence: Pick<Persistence, 'waitingSinceMs'>
+  readonly role: Pick<RoleKeeper, 'isDiskStalled'>
+  readonly membership: { changed(): void }
 }
 
 export class DiskWatch {
@@ -69,9 +72,9 @@ export class DiskWatch {
   }
 
   #set(isStalled: boolean): void {
-    const { role, outbox, onChanged } = this.needs
+    const { role, outbox, membership } = this.needs
     role.isDiskStalled = isStalled
     outbox.report(isStalled ? { event: 'disk-stalled', forMs: this.#timeoutMs } : { event: 'disk-recovered' })
-    onChanged()
+    membership.changed()
   }
 }

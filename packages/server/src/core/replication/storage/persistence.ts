@@ -9,12 +9,22 @@
  */
 import { countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { ClusterLevel } from '../levels/cluster-level.js'
+import type { SupportedLevels } from '../levels/supported-levels.js'
 import type { LogFollower } from '../log/log-follower.js'
-import { entryOverheadBytes, sizeOfRun } from '../log/run-size.js'
+import type { LogProjections } from '../log/log-projection.js'
 import type { LogStore } from '../log/log-store.js'
+import type { Log } from '../log/log.js'
+import type { OutboundQueue } from '../log/outbound-queue.js'
 import { QueueJournal } from '../log/queue-journal.js'
+import { entryOverheadBytes, sizeOfRun } from '../log/run-size.js'
 import type { BaseAdvance, StoreChange, StoredBase, StoredState, StrictState } from '../log/store-change.js'
-import type { TreeParts } from '../parts.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
+import type { StorageHost } from './host.js'
 
 /** Above this many unwritten bytes, publishers are backpressured and a root stops sequencing. */
 const slowAtBytes = 8_388_608
@@ -46,10 +56,27 @@ interface ChangeInFlight {
 
 type Writable<Of> = { -readonly [Key in keyof Of]: Of[Key] }
 
-export interface PersistenceNeeds extends TreeParts {
+/** Write this change atomically, after all earlier ones. Answered by `stored` or `store-failed`. */
+export interface StoreEffect {
+  readonly type: 'store'
+  readonly change: StoreChange
+}
+
+export interface PersistenceNeeds extends Pick<Shared, 'options' | 'time' | 'turnChanges'> {
+  readonly host: Pick<StorageHost, 'cursors' | 'tables'>
+  readonly outbox: Effects<StoreEffect>
+  readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
+  readonly clusterLevel: Pick<ClusterLevel, 'at'>
+  readonly supportedLevels: Pick<SupportedLevels, 'hadServerAt' | 'oldest'>
+  readonly log: Log
+  readonly queue: Pick<OutboundQueue, 'journal' | 'restored'>
+  readonly projections: Pick<LogProjections, 'restart'>
+  readonly role: Pick<RoleKeeper, 'isLeaving' | 'isRoot'>
+  readonly terms: Pick<Terms, 'highest' | 'saw'>
+  readonly followers: Pick<LogFollower, 'restartAt'>
   readonly logStore?: LogStore | undefined
-  /** Called when storage has failed for good. The in-memory state remains valid, as on a server without a disk. */
-  readonly onFailed: (info: string) => void
+  /** Stops the server when storage has failed for good. Its in-memory state remains valid until then. */
+  readonly leaving: { begin(reason: { readonly exitCode: number; readonly info: string }): void }
 }
 
 export class Persistence implements LogFollower {
@@ -307,7 +334,7 @@ export class Persistence implements LogFollower {
     if (this.#failure !== undefined) return
     this.#failure = info
     this.needs.outbox.report({ event: 'disk-failed', info })
-    this.needs.onFailed(info)
+    this.needs.leaving.begin({ exitCode: 1, info: `stopped: ${info}` })
   }
 
   #hasChanged(): boolean {

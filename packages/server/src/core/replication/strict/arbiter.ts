@@ -11,11 +11,13 @@ import {
   type RecordWrite,
   type Standing,
 } from '@jwp/protocol/internal'
-import { isSameClock } from '../time/clock-choice.js'
-import { ClockTimeout } from '../time/clock-timeout.js'
-import type { LogParts } from '../log/parts.js'
+import type { Shared } from '../../base/shared.js'
 import type { StrictState } from '../log/store-change.js'
-import { ClockSurvey } from './clock-survey.js'
+import type { Persistence } from '../storage/persistence.js'
+import { isSameClock, type ClockChoice } from '../time/clock-choice.js'
+import { ClockTimeout } from '../time/clock-timeout.js'
+import type { RoleKeeper } from '../tree/role.js'
+import { ClockSurvey, type ClockSurveyNeeds } from './clock-survey.js'
 import { RecordRequest, type RecordClock, type RecordRequestNeeds } from './record-request.js'
 
 export interface RecordAnswer extends Omit<RecordResult, 'type'> {
@@ -34,7 +36,12 @@ const fenceGap = 10_000
  */
 const storeElectionMs = 3_000
 
-export interface ArbiterNeeds extends LogParts {
+export type ArbiterNeeds = OwnNeeds & Omit<RecordRequestNeeds & ClockSurveyNeeds, 'nextNonce'>
+
+interface OwnNeeds extends Pick<Shared, 'options' | 'platform' | 'self' | 'time'> {
+  readonly persistence: Pick<Persistence, 'strict'>
+  readonly role: Pick<RoleKeeper, 'isRoot' | 'parentLink'>
+  readonly clocks: Pick<ClockChoice, 'all'>
   readonly freshKey: string
 }
 
@@ -47,7 +54,7 @@ export class Arbiter {
    */
   shown: { readonly record: ClusterRecord | undefined } | undefined
   /** Why the cluster record at the clock cannot be updated at present, or undefined if no problem is known. */
-  trouble: string | undefined
+  fault: string | undefined
   /** The clock service last answered with an older version of the cluster's state than this server had already seen. */
   isRolledBack = false
   readonly survey: ClockSurvey
@@ -139,7 +146,7 @@ export class Arbiter {
    */
   adopt({ key, record }: Standing): void {
     if (this.state.version === 0) this.needs.persistence.strict = { ...this.state, key }
-    this.trouble = this.shown = undefined
+    this.fault = this.shown = undefined
     this.isRolledBack = false
     if (this.#request === undefined) this.#endBackoffs()
     this.#learn(record)
@@ -229,11 +236,11 @@ export class Arbiter {
     this.#end(request.failure, this.#clocks.length > 1 ? request.startedMs : undefined)
   }
 
-  #end(trouble: string | undefined, endedMs = this.needs.time.nowMs): void {
+  #end(fault: string | undefined, endedMs = this.needs.time.nowMs): void {
     this.#request = undefined
-    this.trouble = trouble
+    this.fault = fault
     this.#endedMs = endedMs
-    this.#notBeforeMs = trouble === undefined ? 0 : endedMs + this.needs.options.timing.heartbeatEveryMs
+    this.#notBeforeMs = fault === undefined ? 0 : endedMs + this.needs.options.timing.heartbeatEveryMs
   }
 }
 

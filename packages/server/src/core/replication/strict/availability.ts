@@ -4,13 +4,23 @@
  * for its whole subtree.
  */
 import type { Service } from '@jwp/protocol/internal'
-import type { TreeParts } from '../parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { LinkTable } from '../links/link-table.js'
+import type { Timers } from '../links/timers.js'
+import type { Children } from '../tree/children.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { Arbiter } from './arbiter.js'
 
 /** Cap on the distinct reasons that are logged during one outage. */
 const maxReported = 8
 
-export interface AvailabilityNeeds extends TreeParts {
+export interface AvailabilityNeeds extends Pick<Shared, 'options' | 'time' | 'turnChanges'> {
+  readonly outbox: Effects<never>
+  readonly links: Pick<LinkTable, 'lostHeardMs'>
+  readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs' | 'pollMinMs'>
+  readonly children: Pick<Children, 'count'>
+  readonly role: Pick<RoleKeeper, 'parentLink'>
   readonly arbiter: Pick<Arbiter, 'patienceMs'>
 }
 

@@ -6,8 +6,11 @@
  * members are back. That is safe, because to the other servers it looks like a root that was unreachable for a while.
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
-import type { LogParts } from '../log/parts.js'
+import type { Shared } from '../../base/shared.js'
 import type { Candidate } from '../election/poll.js'
+import type { Timers } from '../links/timers.js'
+import type { Log } from '../log/log.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { Arbiter } from './arbiter.js'
 import type { MemberSet } from './member-set.js'
 
@@ -17,7 +20,10 @@ import type { MemberSet } from './member-set.js'
  */
 const waitInPollTimeouts = 2
 
-export interface BlockedRootNeeds extends LogParts {
+export interface BlockedRootNeeds extends Pick<Shared, 'time'> {
+  readonly timers: Pick<Timers, 'attachTimeoutMs'>
+  readonly log: Pick<Log, 'last'>
+  readonly role: Pick<RoleKeeper, 'allows'>
   readonly arbiter: Arbiter
   readonly members: Pick<MemberSet, 'awaited' | 'missing' | 'wantsChildren'>
 }
@@ -46,7 +52,7 @@ export class BlockedRoot {
     this.#invitingUntilMs = members.wantsChildren ? (this.#invitingUntilMs ?? untilMs) : undefined
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return undefined
     this.#suspended = { term: arbiter.state.term, lastIndex: log.last }
-    return this.#hasNoClock ? arbiter.trouble : 'too few servers reach this root (--min-in-sync)'
+    return this.#hasNoClock ? arbiter.fault : 'too few servers reach this root (--min-in-sync)'
   }
 
   nextDeadlineMs(): number | undefined {
@@ -74,7 +80,7 @@ export class BlockedRoot {
    * other root would get the same answer, so stepping down would not help.
    */
   get #hasNoClock(): boolean {
-    const { trouble, shown } = this.needs.arbiter
-    return trouble !== undefined && shown === undefined
+    const { fault, shown } = this.needs.arbiter
+    return fault !== undefined && shown === undefined
   }
 }

@@ -4,8 +4,10 @@
  */
 import type { ClockAddress } from '@jwp/protocol'
 import type { EtcdMembers, RecordResult, StrictStatus } from '@jwp/protocol/internal'
-import { isSameClock } from '../time/clock-choice.js'
-import type { LogParts } from '../log/parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import { isSameClock, type ClockChoice } from '../time/clock-choice.js'
+import type { RecordEffect } from './record-request.js'
 
 /** The least time between surveys, which is also the time that a clock has for its answer. */
 const everyMs = 4_000
@@ -17,7 +19,9 @@ interface Surveyed {
   isUp: boolean
 }
 
-export interface ClockSurveyNeeds extends Pick<LogParts, 'clocks' | 'outbox' | 'time'> {
+export interface ClockSurveyNeeds extends Pick<Shared, 'time'> {
+  readonly outbox: Effects<RecordEffect>
+  readonly clocks: Pick<ClockChoice, 'all'>
   readonly nextNonce: () => number
 }
 

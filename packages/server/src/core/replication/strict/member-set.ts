@@ -5,8 +5,11 @@
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
+import type { Shared } from '../../base/shared.js'
+import type { Commit, CommitRule } from '../commit/commit.js'
 import type { InSyncChildren } from '../commit/in-sync-children.js'
-import type { LogParts } from '../log/parts.js'
+import type { Children } from '../tree/children.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { Arbiter } from './arbiter.js'
 
 /**
@@ -15,13 +18,18 @@ import type { Arbiter } from './arbiter.js'
  */
 const checkEveryMs = 5_000
 
-export interface MemberSetNeeds extends LogParts {
+export interface MemberSetNeeds extends Pick<Shared, 'options'> {
+  readonly children: Pick<Children, 'all' | 'count' | 'takenSlots' | 'treeSize'>
+  readonly inSync: InSyncChildren
+  readonly commit: Pick<Commit, 'index' | 'rankedLength' | 'termStart'>
+  readonly role: Pick<RoleKeeper, 'isDraining' | 'isRoot'>
   readonly minInSync: number
   readonly arbiter: Arbiter
-  readonly inSync: Pick<InSyncChildren, 'acknowledgedBy' | 'isPrompt' | 'members'>
 }
 
-export class MemberSet {
+export class MemberSet implements CommitRule {
+  /** A change of the record can allow a commit too. */
+  readonly mayCommitUnacknowledged = true
   /** A record that we have asked the clock to write, and that it may already have written. */
   #pending: ClusterRecord | undefined
 
@@ -36,11 +44,20 @@ export class MemberSet {
     if (this.#pending?.term !== this.#record.term) this.#pending = undefined
   }
 
-  /** @param stored the highest index stored on this server and all its in-sync children */
+  /** A member must have the first entry of this term too. */
+  get inSyncFrom(): LogIndex {
+    return this.needs.commit.rankedLength
+  }
+
+  /** Strict mode's commit rule. */
   committable(stored: LogIndex): LogIndex {
-    const { inSync, commit, minInSync } = this.needs
+    const { role, inSync, commit, minInSync } = this.needs
+    if (!role.isRoot) return 0
+    inSync.dropLaggards()
     if (this.#record.members.length < minInSync) return 0
-    let index = stored
+    // Wait for every in-sync child, even one that the clock has not recorded as a member yet, so that it does not fall
+    // behind the commit index meanwhile.
+    let index = Math.min(stored, inSync.acknowledgedByAll() ?? Infinity)
     for (const member of this.awaited) index = Math.min(index, inSync.acknowledgedBy(member))
     // Commit nothing until every member has this term's first entry. Until then, one of them may take over and drop
     // what earlier terms left uncommitted.

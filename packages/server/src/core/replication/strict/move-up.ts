@@ -5,16 +5,26 @@
  */
 import type { Address, LinkId, ServerId, ServerMessage } from '@jwp/protocol'
 import type { Standing } from '@jwp/protocol/internal'
-import type { TreeParts } from '../parts.js'
+import type { Shared } from '../../base/shared.js'
+import type { JoinRequestBuilder } from '../election/join-request-builder.js'
+import type { Attachment } from '../joining/attachment.js'
 import type { LinkOwner } from '../links/link-owner.js'
-import type { PeerLink } from '../links/link-table.js'
+import type { LinkTable, PeerLink } from '../links/link-table.js'
+import type { RetryBudget } from '../links/retry-budget.js'
+import type { Timers } from '../links/timers.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
 
 const reason = 'the root needs more children to fill its in-sync set'
 
-export interface MoveUpNeeds extends TreeParts {
-  /** Builds the request that asks this server whether it would accept us. */
-  readonly pollRequest: (address: Address) => ServerMessage
-  readonly moveTo: (address: Address, why: string) => void
+export interface MoveUpNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
+  readonly timers: Pick<Timers, 'probeEveryMs'>
+  readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'timedOut'>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly requestBuilder: Pick<JoinRequestBuilder, 'to'>
+  readonly attachment: Pick<Attachment, 'moveTo'>
+  readonly role: Pick<RoleKeeper, 'isDiskStalled' | 'isDraining' | 'isLeaving'>
 }
 
 export class MoveUp implements LinkOwner {
@@ -41,16 +51,16 @@ export class MoveUp implements LinkOwner {
   }
 
   opened(link: LinkId): void {
-    const { links, time, retry, pollRequest } = this.needs
+    const { links, time, retry, requestBuilder } = this.needs
     this.#poll!.deadlineMs = time.nowMs + retry.longestAnswerMs(links.get(link)!)
-    links.send(link, pollRequest(this.#poll!.root))
+    links.send(link, requestBuilder.to(this.#poll!.root, { dry: true, root: false }))
   }
 
   message(_peer: PeerLink, message: ServerMessage): undefined {
     const { root } = this.#poll!
     this.lost()
     if (message.type === 'REFUSE' && message.why === 'rooted' && this.#mayMove)
-      this.needs.moveTo(root, reason)
+      this.needs.attachment.moveTo(root, reason)
   }
 
   lost(): void {
@@ -70,7 +80,7 @@ export class MoveUp implements LinkOwner {
     // trips.
     if (this.#isUrgent && id !== this.#triedRoot) {
       this.#triedRoot = id
-      return this.needs.moveTo(root, reason)
+      return this.needs.attachment.moveTo(root, reason)
     }
     const deadlineMs = time.nowMs + retry.longestOpeningMs(root)
     this.#poll = { link: links.dial(root, 'move-up'), root, deadlineMs }

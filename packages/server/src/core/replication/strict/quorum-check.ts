@@ -7,10 +7,14 @@
  */
 import type { Address, LinkId, ServerId, ServerMessage, ServerStatus } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
-import type { TreeParts } from '../parts.js'
+import type { Shared } from '../../base/shared.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import type { LinkOwner } from '../links/link-owner.js'
-import type { PeerLink } from '../links/link-table.js'
+import type { LinkTable, PeerLink } from '../links/link-table.js'
+import type { Timers } from '../links/timers.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
 
 /** How many servers are asked beyond `--min-in-sync`. */
 const maxSpares = 16
@@ -19,7 +23,12 @@ const maxNamed = 4
 /** Caps a long `--silence-limit`, because an operator's request waits for the verdict. */
 const maxSilenceMs = 5_000
 
-export interface QuorumCheckNeeds extends TreeParts {
+export interface QuorumCheckNeeds extends Pick<Shared, 'options' | 'self' | 'time' | 'turnChanges'> {
+  readonly links: Pick<LinkTable, 'close' | 'dial' | 'send'>
+  readonly timers: Pick<Timers, 'attachTimeoutMs'>
+  readonly children: Pick<Children, 'all'>
+  readonly deadpool: Pick<Deadpool, 'heirs' | 'members' | 'path'>
+  readonly role: Pick<RoleKeeper, 'isDrainRequested' | 'isRoot'>
   readonly minInSync: number
   readonly rootHasFreeSlot: () => boolean
 }

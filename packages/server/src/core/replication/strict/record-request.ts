@@ -5,19 +5,37 @@
  */
 import type { ClockAddress } from '@jwp/protocol'
 import type { RecordWrite } from '@jwp/protocol/internal'
-import type { ClockTimeout } from '../time/clock-timeout.js'
-import type { LogParts } from '../log/parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { Timers } from '../links/timers.js'
 import type { StrictState } from '../log/store-change.js'
+import type { Persistence } from '../storage/persistence.js'
+import type { ClockTimeout } from '../time/clock-timeout.js'
+import type { RoleKeeper } from '../tree/role.js'
+
+/**
+ * Reads or writes the strict-mode record (term, root and members) at the clock, on a connection of its own to each
+ * clock. Answered by `record-answered`, if at all.
+ */
+export interface RecordEffect {
+  readonly type: 'ask-record'
+  readonly clock: ClockAddress
+  readonly nonce: number
+  readonly write: RecordWrite | undefined
+  /** Replace a connection that may be dead, as in `ask-clock`. */
+  readonly anew: boolean
+}
 
 export interface RecordClock {
   readonly address: ClockAddress
   readonly timeout: ClockTimeout
 }
 
-export interface RecordRequestNeeds extends Pick<
-  LogParts,
-  'options' | 'outbox' | 'persistence' | 'role' | 'time' | 'timers'
-> {
+export interface RecordRequestNeeds extends Pick<Shared, 'options' | 'time'> {
+  readonly outbox: Effects<RecordEffect>
+  readonly timers: Pick<Timers, 'attachTimeoutMs' | 'clockTimeoutMs'>
+  readonly persistence: Pick<Persistence, 'onceStored'>
+  readonly role: Pick<RoleKeeper, 'parentLink'>
   readonly nextNonce: () => number
 }
 

@@ -1,33 +1,59 @@
 /** Strict mode (docs/internals/strict-mode.md): connects its components to the tree. */
-import { epochNumber, serverNameOf, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
+import { epochNumber, serverNameOf, type LogIndex, type Position, type ServerMessageOf } from '@jwp/protocol'
 import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
-import type { InSyncChildren } from '../commit/in-sync-children.js'
-import type { LogParts } from '../log/parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import type { Commit } from '../commit/commit.js'
+import type { Founding } from '../election/founding.js'
+import type { ParentSearch } from '../election/parent-search.js'
+import type { StrictElection } from '../election/strict-election.js'
+import type { ChildHandover } from '../joining/child-handover.js'
+import type { StrictJoining } from '../joining/strict-joining.js'
+import type { Topology } from '../joining/topology.js'
+import type { ClusterLevel } from '../levels/cluster-level.js'
+import type { Log } from '../log/log.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
-import { Arbiter, type RecordAnswer } from './arbiter.js'
-import { Availability } from './availability.js'
-import { BlockedRoot } from './blocked-root.js'
-import { MemberSet } from './member-set.js'
+import { Arbiter, type ArbiterNeeds, type RecordAnswer } from './arbiter.js'
+import { Availability, type AvailabilityNeeds } from './availability.js'
+import { BlockedRoot, type BlockedRootNeeds } from './blocked-root.js'
+import { MemberSet, type MemberSetNeeds } from './member-set.js'
 import { MoveUp, type MoveUpNeeds } from './move-up.js'
-import { QuorumCheck } from './quorum-check.js'
-import { Takeover } from './takeover.js'
+import { QuorumCheck, type QuorumCheckNeeds } from './quorum-check.js'
+import { Takeover, type TakeoverNeeds } from './takeover.js'
 
 /** The feature level that introduced strict mode. */
 const strictLevel = 5
 
-export interface StrictModeNeeds extends LogParts, Pick<MoveUpNeeds, 'moveTo' | 'pollRequest'> {
-  readonly minInSync: number
-  readonly freshKey: string
-  readonly inSync: InSyncChildren
-  /** Ends the search, and begins this term. */
-  readonly found: (term: number) => void
-  readonly stepDown: () => void
-  /** Sends the current strict-mode state to the children. */
-  readonly announce: () => void
+/** Its components share these. */
+type ComponentNeeds = ArbiterNeeds &
+  MemberSetNeeds &
+  TakeoverNeeds &
+  AvailabilityNeeds &
+  BlockedRootNeeds &
+  MoveUpNeeds &
+  QuorumCheckNeeds
+
+export type StrictModeNeeds = OwnNeeds & Omit<ComponentNeeds, 'arbiter' | 'members' | 'rootHasFreeSlot'>
+
+interface OwnNeeds extends Pick<Shared, 'turnChanges'> {
+  readonly outbox: Effects<never>
+  readonly children: Pick<Children, 'all' | 'count' | 'drop' | 'treeSize'>
+  readonly deadpool: Pick<Deadpool, 'path'>
+  readonly commit: Pick<Commit, 'index'>
+  readonly clusterLevel: Pick<ClusterLevel, 'saw'>
+  readonly founding: Pick<Founding, 'found'>
+  readonly search: Pick<ParentSearch, 'end'>
+  readonly topology: Pick<Topology, 'announce'>
+  readonly childHandover: Pick<ChildHandover, 'stepDown'>
+  readonly log: Pick<Log, 'epochAt'>
+  readonly role: Pick<RoleKeeper, 'allows' | 'isLeaving' | 'isOrphan' | 'isRoot' | 'parentLink'>
 }
 
-export class StrictMode implements TreeListener {
+export class StrictMode implements TreeListener, StrictElection, StrictJoining {
   readonly arbiter: Arbiter
   readonly members: MemberSet
   readonly takeover: Takeover
@@ -40,7 +66,7 @@ export class StrictMode implements TreeListener {
   #announced: Standing | undefined
   #warned: string | undefined
   /** Callbacks that wait for the pending request to the clock. */
-  readonly #checks: ((trouble: string | undefined) => void)[] = []
+  readonly #checks: ((fault: string | undefined) => void)[] = []
 
   constructor(private readonly needs: StrictModeNeeds) {
     this.arbiter = new Arbiter(needs)
@@ -60,13 +86,25 @@ export class StrictMode implements TreeListener {
     return { member, cluster, term: state.term }
   }
 
-  /** The state to send to the children. Undefined if this server has never been in the cluster, and so has none. */
+  get position(): Pick<Position, 'mayClaim' | 'recordVersion' | 'treeSize'> {
+    const { arbiter, takeover, needs } = this
+    return {
+      recordVersion: arbiter.state.version,
+      mayClaim: takeover.isCandidate,
+      treeSize: needs.children.treeSize(),
+    }
+  }
+
+  get promotedTerm(): number | undefined {
+    return this.arbiter.record?.promotedTerm
+  }
+
   get standing(): Standing | undefined {
     const { role } = this.needs
     const { record, state } = this.arbiter
     const { wantsChildren = false, hasFreeSlot } = (role.isRoot ? this.members : this.#above) ?? {}
     const { service } = this.availability
-    return record && { key: state.key, record, service, trouble: this.#trouble, wantsChildren, hasFreeSlot }
+    return record && { key: state.key, record, service, trouble: this.#fault, wantsChildren, hasFreeSlot }
   }
 
   get status(): StrictStatus {
@@ -75,29 +113,27 @@ export class StrictMode implements TreeListener {
     const { service } = this.availability
     const { minInSync, role } = this.needs
     const survey = role.isRoot ? this.arbiter.survey.status : {}
-    return { minInSync, term: state.term, members, service, trouble: this.#trouble, ...survey }
+    return { minInSync, term: state.term, members, service, trouble: this.#fault, ...survey }
   }
 
-  get #trouble(): string | undefined {
+  get #fault(): string | undefined {
     const { role } = this.needs
     if (!role.isRoot) return role.isOrphan ? this.takeover.whyWaiting : this.#above?.trouble
-    return this.availability.service === 'on' ? this.arbiter.trouble : this.#whyStalled
+    return this.availability.service === 'on' ? this.arbiter.fault : this.#whyStalled
   }
 
   get #whyStalled(): string | undefined {
-    const [why, { trouble }] = [this.members.whyStalled, this.arbiter]
-    return why !== undefined && trouble !== undefined ? `${why}; ${trouble}` : why
+    const [why, { fault }] = [this.members.whyStalled, this.arbiter]
+    return why !== undefined && fault !== undefined ? `${why}; ${fault}` : why
   }
 
-  /** Another server of the cluster has followed this term. */
   sawTerm(term: number): void {
-    const { role, stepDown } = this.needs
+    const { role, childHandover } = this.needs
     if (!role.isRoot || term <= this.arbiter.state.term) return
-    stepDown()
+    childHandover.stepDown()
     this.arbiter.follow(term)
   }
 
-  /** Whether attaching would truncate committed entries, other than by an operator's decision. */
   wouldLose({ strict }: ServerMessageOf<'AUTHENTICATION_SUCCESS'>, common: LogIndex): boolean {
     const { commit, log } = this.needs
     if (common >= commit.index || this.arbiter.cluster === undefined) return false
@@ -136,7 +172,7 @@ export class StrictMode implements TreeListener {
   }
 
   answered(answer: RecordAnswer): void {
-    const { role, found, stepDown } = this.needs
+    const { role, search, founding, childHandover } = this.needs
     const { term } = this.arbiter.state
     const wasAsking = this.arbiter.nextDeadlineMs() !== undefined
     this.arbiter.answered(answer)
@@ -144,21 +180,23 @@ export class StrictMode implements TreeListener {
     if (hasEnded) this.#endChecks()
     // Step down on a later term, or if the clock's stored state was rolled back, which may have let another server
     // become root.
-    if (role.isRoot && (this.arbiter.state.term > term || this.arbiter.isRolledBack)) return stepDown()
+    if (role.isRoot && (this.arbiter.state.term > term || this.arbiter.isRolledBack))
+      return childHandover.stepDown()
     // This root has resumed its old term, but the clock has applied its earlier request for the next term after all.
-    if (role.isRoot && this.takeover.grantedTerm !== undefined) stepDown()
+    if (role.isRoot && this.takeover.grantedTerm !== undefined) childHandover.stepDown()
     const granted = role.allows('found') ? this.takeover.grantedTerm : undefined
     if (granted !== undefined) {
       this.arbiter.follow(granted)
-      found(granted)
+      search.end(undefined)
+      founding.found({ isCertainlyAlone: false }, granted)
     } else if (hasEnded) this.takeover.asked()
   }
 
   /** @param done gets why the cluster needs this server, or undefined if it can be stopped */
   checkReplaceable(done: (whyNeeded: string | undefined) => void): void {
-    this.#checkRecord((trouble) => {
-      if (trouble === undefined) this.quorumCheck.begin(done)
-      else done(`the cluster cannot commit without this server until its record can be changed: ${trouble}`)
+    this.#checkRecord((fault) => {
+      if (fault === undefined) this.quorumCheck.begin(done)
+      else done(`the cluster cannot commit without this server until its record can be changed: ${fault}`)
     })
   }
 
@@ -167,7 +205,7 @@ export class StrictMode implements TreeListener {
    * requires. It asks the clock afresh, because the root's last read may be seconds old.
    * @param done gets the reason if the record cannot be updated
    */
-  #checkRecord(done: (trouble: string | undefined) => void): void {
+  #checkRecord(done: (fault: string | undefined) => void): void {
     const { role, deadpool } = this.needs
     if (role.isOrphan || deadpool.path.length > 1) return done(undefined)
     this.#checks.push(done)
@@ -177,21 +215,21 @@ export class StrictMode implements TreeListener {
 
   #endChecks(): void {
     const above = this.#above?.service === 'on' ? this.#above.trouble : undefined
-    for (const done of this.#checks.splice(0)) done(this.arbiter.trouble ?? above)
+    for (const done of this.#checks.splice(0)) done(this.arbiter.fault ?? above)
   }
 
   promote(request: number): void {
-    const { role, outbox, deadpool, stepDown } = this.needs
+    const { role, outbox, deadpool, childHandover } = this.needs
     const root = deadpool.path.at(-1)?.address.name
     const info = role.isLeaving
       ? 'this server is shutting down'
       : role.parentLink !== undefined
         ? `this server has a root, ${root}`
-        : role.isRoot && (this.arbiter.trouble === undefined || this.arbiter.shown === undefined)
-          ? `this server is already the root${this.#trouble === undefined ? '' : `: ${this.#trouble}`}`
+        : role.isRoot && (this.arbiter.fault === undefined || this.arbiter.shown === undefined)
+          ? `this server is already the root${this.#fault === undefined ? '' : `: ${this.#fault}`}`
           : undefined
     if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
-    if (role.isRoot) stepDown()
+    if (role.isRoot) childHandover.stepDown()
     this.takeover.promote(request)
   }
 
@@ -208,16 +246,16 @@ export class StrictMode implements TreeListener {
 
   /** Each turn, after the commit index has advanced. */
   review(): void {
-    const { role, announce, children, outbox } = this.needs
+    const { role, topology, children, outbox } = this.needs
     if (role.parentLink !== undefined) return
     if (role.isRoot) this.#reviewAsRoot()
     const why = role.isRoot ? this.#whyStalled : this.takeover.whyWaiting
     this.availability.review(why, why !== undefined && role.isRoot && this.members.areAllAttached)
     const { standing } = this
-    if (!isSame(standing, this.#announced)) announce()
+    if (!isSame(standing, this.#announced)) topology.announce()
     this.#announced = standing
     const { service } = this.availability
-    const warning = role.isRoot && service === 'on' ? this.arbiter.trouble : undefined
+    const warning = role.isRoot && service === 'on' ? this.arbiter.fault : undefined
     if (warning !== undefined && this.#warned === undefined)
       outbox.report({ event: 'warning', info: `a failure would now stop the cluster: ${warning}` })
     this.#warned = warning
@@ -228,14 +266,14 @@ export class StrictMode implements TreeListener {
   }
 
   #reviewAsRoot(): void {
-    const { children, outbox, turnChanges, stepDown } = this.needs
+    const { children, outbox, turnChanges, childHandover } = this.needs
     this.members.review()
     const why = this.blockedRoot.review()
     if (why === undefined) return
     outbox.report({ event: 'warning', info: `cannot commit as the root: ${this.members.whyStalled}; ${why}` })
     if (children.count > 0) this.availability.serverReached()
     turnChanges.note()
-    stepDown()
+    childHandover.stepDown()
   }
 
   nextDeadlineMs(): number | undefined {

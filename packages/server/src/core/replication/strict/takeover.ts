@@ -5,10 +5,17 @@
  */
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
-import type { LogParts } from '../log/parts.js'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { Verdict } from '../election/election.js'
 import type { Candidate } from '../election/poll.js'
 import { isBetterPosition } from '../election/position.js'
+import type { Timers } from '../links/timers.js'
+import type { Log } from '../log/log.js'
+import type { Children } from '../tree/children.js'
+import type { Deadpool } from '../tree/deadpool.js'
+import type { RoleKeeper } from '../tree/role.js'
+import type { Terms } from '../tree/terms.js'
 import type { Arbiter } from './arbiter.js'
 
 /**
@@ -17,7 +24,14 @@ import type { Arbiter } from './arbiter.js'
  */
 const lostRecordGap = 100_000
 
-export interface TakeoverNeeds extends LogParts {
+export interface TakeoverNeeds extends Pick<Shared, 'options' | 'platform' | 'self' | 'time'> {
+  readonly outbox: Effects<never>
+  readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs'>
+  readonly children: Pick<Children, 'treeSize'>
+  readonly deadpool: Pick<Deadpool, 'contacts' | 'heardOf'>
+  readonly log: Pick<Log, 'last' | 'lastEpoch'>
+  readonly role: Pick<RoleKeeper, 'isDraining' | 'isLeaving'>
+  readonly terms: Pick<Terms, 'highest'>
   readonly minInSync: number
   readonly arbiter: Arbiter
 }
@@ -43,9 +57,9 @@ export class Takeover {
    */
   get mayClaim(): boolean {
     const { arbiter, role, time, timers } = this.needs
-    const { record, state, trouble } = arbiter
+    const { record, state, fault } = arbiter
     if (role.isLeaving || (role.isDraining && time.nowMs < this.#orphanedMs + timers.graceMs())) return false
-    return trouble === undefined && record?.version === state.version && record.members.includes(state.member)
+    return fault === undefined && record?.version === state.version && record.members.includes(state.member)
   }
 
   /** Whether this server can stand for root, so that members with a worse log position defer to it. */
@@ -89,7 +103,7 @@ export class Takeover {
       arbiter.state.version === 0
         ? this.#whyNotFound(candidates, own, ofPeers)
         : this.#whyNotClaim(candidates, own)
-    if (why === undefined) return { is: 'take-over', picture: 'strict', allGone: false }
+    if (why === undefined) return { is: 'take-over', fingerprint: 'strict', allGone: false }
     const refusal = candidates.find(({ answer }) => answer.is === 'useless' && answer.why.includes(' '))
     this.whyWaiting = refusal?.answer.is === 'useless' ? `${why}; ${refusal.key}: ${refusal.answer.why}` : why
     return { is: 'wait', why }
@@ -129,8 +143,8 @@ export class Takeover {
   asked(): void {
     const { arbiter, platform } = this.needs
     if (this.#promotion === undefined) return
-    const { shown, state, trouble } = arbiter
-    if (shown === undefined) return this.#endPromotion(trouble)
+    const { shown, state, fault } = arbiter
+    if (shown === undefined) return this.#endPromotion(fault)
     const { record } = shown
     if (record !== undefined && record.cluster !== platform.sha256Hex(state.key))
       return this.#endPromotion(
@@ -139,7 +153,7 @@ export class Takeover {
     if (this.#promotion.hasAsked) return this.#endPromotion('the record has changed meanwhile: try again')
     this.#promotion.hasAsked = true
     arbiter.retryNow()
-    this.#begin(record?.version ?? 0, trouble === undefined ? 0 : lostRecordGap, record?.term)
+    this.#begin(record?.version ?? 0, fault === undefined ? 0 : lostRecordGap, record?.term)
   }
 
   /** Asks the clock service to store a new term with this server as the root and only member. */
@@ -163,9 +177,9 @@ export class Takeover {
 
   #whyNotClaim(candidates: readonly Candidate[], own: Position): string | undefined {
     const { arbiter, time, timers, minInSync } = this.needs
-    const { record, state, trouble } = arbiter
+    const { record, state, fault } = arbiter
     if (this.needs.role.isLeaving) return 'shutting down'
-    if (trouble !== undefined) return trouble
+    if (fault !== undefined) return fault
     if (record?.version !== state.version) return 'reading the record at the clock'
     if (record.term > this.#seenTerm) this.#quietUntilMs = time.nowMs + timers.attachTimeoutMs()
     this.#seenTerm = record.term
@@ -207,8 +221,8 @@ export class Takeover {
     ofPeers: Verdict | undefined,
   ): string | undefined {
     const { arbiter, options, log } = this.needs
-    const { shown, trouble } = arbiter
-    if (shown === undefined) return trouble ?? 'reading the record at the clock'
+    const { shown, fault } = arbiter
+    if (shown === undefined) return fault ?? 'reading the record at the clock'
     if (shown.record !== undefined) return this.#whyNotReplace(shown.record)
     if (ofPeers !== undefined) return ofPeers.is === 'wait' ? ofPeers.why : undefined
     if (log.last === 0 && options.remote !== undefined) return 'waiting for the server to join (-rp)'

@@ -7,8 +7,9 @@
  */
 import { unixMsOfTimestamp, type LogRun, type PublisherId, type Timestamp } from '@jwp/protocol'
 import { numberAt, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { Log } from '../log/log.js'
-import type { ReplicationShared } from '../shared.js'
 
 /** A skew between the wall clock and log time above this is reported. */
 const skewThresholdMs = 60_000
@@ -27,7 +28,8 @@ export interface Times {
   readonly logMs: number | undefined
 }
 
-export interface WallClockNeeds extends Pick<ReplicationShared, 'outbox' | 'self' | 'time'> {
+export interface WallClockNeeds extends Pick<Shared, 'self' | 'time'> {
+  readonly outbox: Effects<never>
   readonly log: Pick<Log, 'lastTimestamp'>
 }
 

@@ -1,9 +1,10 @@
 /** This server's children and their reported subtrees. No other component modifies either. */
-import { type Address, type LinkId, type TreeLevels, levelsOf, maxSampledMembers } from '@jwp/protocol'
-import type { Child } from './child.js'
+import { levelsOf, maxSampledMembers, type Address, type LinkId, type TreeLevels } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { LinkTable } from '../links/link-table.js'
+import type { Child } from './child.js'
 import type { TreeListener } from './tree-listener.js'
-import type { ReplicationShared } from '../shared.js'
 
 export interface Subtree {
   /** Number of servers, including the child. */
@@ -19,9 +20,10 @@ export interface Subtree {
   readonly levels: TreeLevels
 }
 
-export interface ChildrenNeeds extends Pick<ReplicationShared, 'options' | 'outbox' | 'self'> {
+export interface ChildrenNeeds extends Pick<Shared, 'options' | 'self'> {
+  readonly outbox: Effects<never>
   readonly links: Pick<LinkTable, 'close'>
-  readonly listeners: Required<Pick<TreeListener, 'childLost'>>
+  readonly treeListeners: Required<Pick<TreeListener, 'childLost'>>
 }
 
 export class Children {
@@ -96,11 +98,11 @@ export class Children {
   }
 
   drop(child: Child, why: string): void {
-    const { links, outbox, listeners } = this.needs
+    const { links, outbox, treeListeners } = this.needs
     this.#children.delete(child.link)
     links.close(child.link)
     outbox.report({ event: 'child-lost', child: child.id, why })
-    listeners.childLost(child)
+    treeListeners.childLost(child)
     this.#subtrees.delete(child.link)
   }
 

@@ -2,18 +2,27 @@
  * The servers to contact when the parent fails: all ancestors (nearest first), the root's possible successors, and
  * other known servers. With a single fallback, two adjacent failures would strand a subtree.
  */
-import { type Address, type Ancestor, sameEndpoint } from '@jwp/protocol'
+import { sameEndpoint, type Address, type Ancestor } from '@jwp/protocol'
+import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
+import { endpointKey } from '../links/endpoint-key.js'
+import type { TreeShape } from '../links/timers.js'
 import type { Children } from './children.js'
 import { Contacts } from './contacts.js'
-import { endpointKey } from '../links/endpoint-key.js'
 import type { ParentFound, TreeListener } from './tree-listener.js'
-import type { ReplicationShared } from '../shared.js'
 
-export interface DeadpoolNeeds extends Pick<ReplicationShared, 'options' | 'outbox' | 'self'> {
-  readonly children: Pick<Children, 'sample'>
+/** Store these contacts for the next start, newest first. Writes may be coalesced, since only the last counts. */
+export interface ContactsEffect {
+  readonly type: 'remember-contacts'
+  readonly contacts: readonly Address[]
 }
 
-export class Deadpool implements TreeListener {
+export interface DeadpoolNeeds extends Pick<Shared, 'options' | 'self'> {
+  readonly outbox: Effects<ContactsEffect>
+  readonly children: Pick<Children, 'sample' | 'treeSize'>
+}
+
+export class Deadpool implements TreeListener, TreeShape {
   #path: readonly Ancestor[] = []
   #heirs: readonly Ancestor[] = []
   #members: readonly Address[] = []
@@ -44,6 +53,14 @@ export class Deadpool implements TreeListener {
   /** A sample of the whole tree, received from the parent. */
   get members(): readonly Address[] {
     return this.#members
+  }
+
+  depth(): number {
+    return this.#path.length
+  }
+
+  size(): number {
+    return Math.max(this.needs.children.treeSize(), this.#members.length)
   }
 
   parentFound({ answer: { path, succession, contacts } }: ParentFound): void {

@@ -5,12 +5,12 @@
  * refutes a note about itself with a higher version. So a server that has only changed its parent is soon cleared.
  */
 import type { ServerMessageOf, ServerName, ServerStatus } from '@jwp/protocol'
+import type { Shared } from '../../base/shared.js'
 import type { Child } from './child.js'
 import type { Children } from './children.js'
 import type { Deadpool } from './deadpool.js'
 import type { RoleKeeper } from './role.js'
 import type { ChildJoined, ParentFound, TreeListener } from './tree-listener.js'
-import type { Shared } from '../../base/shared.js'
 
 type MemberState = NonNullable<ServerMessageOf<'REPORT'>['states']>[number]
 
@@ -19,13 +19,14 @@ const memberStates: readonly MemberState['state'][] = ['present', 'lost', 'left'
 /** Limits the states in one report. Peers reject more than 1,024. */
 const maxMemberStates = 128
 /** A state that looks expired is still passed on for this long, since its time is by another server's clock. */
-const newsMs = 10_000
+const gossipMs = 10_000
 
 export interface LostServersNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
   readonly role: Pick<RoleKeeper, 'now'>
   readonly children: Pick<Children, 'sample' | 'subtreeOf'>
   readonly deadpool: Pick<Deadpool, 'members' | 'path'>
-  readonly onChanged: (isLoss: boolean) => void
+  /** Spreads the states. */
+  readonly membership: { changed(isUrgent: boolean): void }
 }
 
 export class LostServers implements TreeListener {
@@ -129,7 +130,7 @@ export class LostServers implements TreeListener {
       const kept = new Set(this.#current())
       for (const [name, each] of this.#states) if (!kept.has(each)) this.#states.delete(name)
     }
-    this.needs.onChanged(state.state === 'lost')
+    this.needs.membership.changed(state.state === 'lost')
   }
 
   /** The unexpired reports of whether servers are lost, newest first, in the same order at every server. */
@@ -143,7 +144,7 @@ export class LostServers implements TreeListener {
   #isCurrent(state: MemberState): boolean {
     const { lostForMs = 0 } = this.needs.options.timing
     const { nowMs } = this.needs.time
-    return nowMs - state.atMs < lostForMs || nowMs - this.#heardMs.get(state)! < Math.min(newsMs, lostForMs)
+    return nowMs - state.atMs < lostForMs || nowMs - this.#heardMs.get(state)! < Math.min(gossipMs, lostForMs)
   }
 }
 

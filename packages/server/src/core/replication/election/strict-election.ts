@@ -1,0 +1,18 @@
+/** What strict mode adds to an orphan's search. `strict/strict-mode.ts` implements it. */
+import type { Position } from '@jwp/protocol'
+import type { StrictJoin } from '@jwp/protocol/internal'
+import type { Verdict } from './election.js'
+import type { Candidate } from './poll.js'
+
+export interface StrictElection {
+  /** This server's cluster and term, for its requests. */
+  readonly join: StrictJoin
+  readonly takeover: {
+    /** Replaces the default mode's election. */
+    judge(candidates: readonly Candidate[], own: Position, ofPeers: Verdict | undefined): Verdict
+    /** Asks the clock for the next term. Once that is granted, strict mode ends the search. */
+    claim(): void
+  }
+  readonly blockedRoot: { mayResume(candidates: readonly Candidate[]): boolean }
+  readonly availability: { serverReached(): void }
+}
