@@ -1,5 +1,5 @@
 /** Repeatedly kills the leader of three etcd-backed clocks, and measures how long no timestamps are issued. */
-import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
+import { EtcdProcess } from '@jwp/cli/dist/actions/chaos/fleet/etcd-process.js'
 import { clockMessageFromWire } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
 import { ask, dial } from './clock-link.js'

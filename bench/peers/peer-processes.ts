@@ -1,5 +1,5 @@
 /** Starts, monitors and stops the server processes of one benchmark run. */
-import { Subprocess } from '@jwp/cli/dist/cluster/subprocess.js'
+import { Subprocess } from '@jwp/cli/dist/shared/cluster/subprocess.js'
 import { freePorts } from '@jwp/transport'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'

@@ -2,7 +2,7 @@
 import { createReadStream, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Standstill } from '@jwp/cli/dist/chaos/machine-watch.js'
+import type { Standstill } from '@jwp/cli/dist/actions/chaos/fleet/machine-watch.js'
 import { audit, type Conditions, type Verdict } from '#support/rehearsal/audit.js'
 import type { Observation } from '#support/rehearsal/observations.js'
 import type { Sample } from './samples.js'

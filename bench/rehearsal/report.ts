@@ -1,5 +1,5 @@
 /** The rehearsal's result as text. */
-import { lengthOf } from '@jwp/cli/dist/chaos/span.js'
+import { lengthOf } from '@jwp/cli/dist/actions/chaos/span.js'
 import type { Verdict } from '#support/rehearsal/audit.js'
 import { findingKinds } from '#support/rehearsal/findings.js'
 import type { RunRecord } from './record.js'

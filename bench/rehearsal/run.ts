@@ -2,7 +2,7 @@
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { join } from 'node:path'
-import { MachineWatch } from '@jwp/cli/dist/chaos/machine-watch.js'
+import { MachineWatch } from '@jwp/cli/dist/actions/chaos/fleet/machine-watch.js'
 import { newestLevel } from '@jwp/protocol'
 import { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'

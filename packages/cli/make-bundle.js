@@ -134,7 +134,7 @@ if (!isBundleNew()) {
   }
   await build({
     ...shared,
-    entryPoints: ['dist/run/early-signals.js'],
+    entryPoints: ['dist/shared/run/early-signals.js'],
     outfile: `${unfinished}early-signals.cjs`,
   })
   const { metafile } = await build({

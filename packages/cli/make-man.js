@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defaultInWords, flagName, helpInWords } from '@jwp/protocol/options'
 import { COMMANDS } from './dist/command-table.js'
-import { optionOf } from './dist/flags/flags-from.js'
+import { optionOf } from './dist/shared/flags/flags-from.js'
 
 const folder = fileURLToPath(new URL('dist/man/', import.meta.url))
 

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { Subprocess } from '@jwp/cli/dist/cluster/subprocess.js'
+import { Subprocess } from '@jwp/cli/dist/shared/cluster/subprocess.js'
 import test from 'ava'
 import { imitate } from './imitate.js'
 

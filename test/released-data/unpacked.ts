@@ -3,16 +3,16 @@ import { join } from 'node:path'
 import { asServerName, type Address } from '@jwp/protocol'
 import type { ExecutionContext } from 'ava'
 import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
-import type * as RecordModule from '../../packages/server/src/shell/disk/record.js'
-import type * as TablesModule from '../../packages/server/src/shell/disk/tables.js'
+import type * as RecordModule from '../../packages/server/src/shell/disk/records/record.js'
+import type * as TablesModule from '../../packages/server/src/shell/disk/tables/tables.js'
 import { RealCluster, type JwpProcess, type ProcessLimits } from '../support/real-cluster.js'
 import { keepEverything, unpack, type Manifest } from './fixture.js'
 
 const diskModule = (name: string): Promise<unknown> =>
   import(new URL(`disk/${name}.js`, import.meta.resolve('@jwp/server')).href)
 const { DiskStore } = (await diskModule('disk-store')) as typeof StoreModule
-const { decodeRecord, encodeRecord } = (await diskModule('record')) as typeof RecordModule
-const { openEnvironment } = (await diskModule('tables')) as typeof TablesModule
+const { decodeRecord, encodeRecord } = (await diskModule('records/record')) as typeof RecordModule
+const { openEnvironment } = (await diskModule('tables/tables')) as typeof TablesModule
 
 export class Unpacked {
   readonly cluster: RealCluster

@@ -146,7 +146,7 @@ test.serial('all released commands, flags, exit codes and environment variables 
   ])
   expectAll(t, 'flags', flags)
 
-  const { exitCodes } = await fromCli<{ exitCodes: Record<string, number> }>('failure/exit-codes.js')
+  const { exitCodes } = await fromCli<{ exitCodes: Record<string, number> }>('shared/failure/exit-codes.js')
   expectAll(
     t,
     'exit codes',
@@ -165,8 +165,12 @@ test.serial('all released commands, flags, exit codes and environment variables 
     (file) => readFileSync(file, 'utf8').match(/(?<=')JWP_\w+(?=')|(?<=^ *|\{ )JWP_\w+(?=[:,])/gm) ?? [],
   )
   // The other variables are derived from the flags of servers and clocks.
-  const { optionOf } = await fromCli<{ optionOf: (flag: Flag) => object | undefined }>('flags/flags-from.js')
-  const { variableOf } = await fromCli<{ variableOf: (option: object) => string }>('config/variables.js')
+  const { optionOf } = await fromCli<{ optionOf: (flag: Flag) => object | undefined }>(
+    'shared/flags/flags-from.js',
+  )
+  const { variableOf } = await fromCli<{ variableOf: (option: object) => string }>(
+    'shared/flags/variables.js',
+  )
   const derived = ['server', 'clock']
     .flatMap((command) => Object.values(COMMANDS[command]!.flags!))
     .flatMap((flag) => optionOf(flag) ?? [])

@@ -1,8 +1,8 @@
 /**
  * Replicated clocks over a real etcd: under any fault, timestamps stay unique and increasing, and no message is lost.
  */
-import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
-import { TimestampChecker } from '@jwp/cli/dist/chaos/timestamp-checker.js'
+import { EtcdProcess } from '@jwp/cli/dist/actions/chaos/fleet/etcd-process.js'
+import { TimestampChecker } from '@jwp/cli/dist/actions/chaos/checks/timestamp-checker.js'
 import { connect } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'

@@ -14,7 +14,7 @@ import test from 'ava'
 import fc from 'fast-check'
 import type * as CeilingModule from '../../packages/clock-server/src/shell/ceiling-file.js'
 import type * as RestoreModule from '../../packages/server/src/shell/backup/restore.js'
-import type * as ContactsModule from '../../packages/server/src/shell/contacts-file.js'
+import type * as ContactsModule from '../../packages/server/src/shell/runtime-folder/contacts-file.js'
 import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
 import type * as HistoryModule from '../../packages/server/src/shell/disk/history/open-history.js'
 import { ChatHistory, numbers, smallLog } from '../support/chat-history.js'
@@ -24,7 +24,7 @@ const shell = (name: string, path: string): Promise<unknown> =>
   import(new URL(`../../../packages/${name}/dist/shell/${path}.js`, import.meta.url).href)
 const { CeilingFile } = (await shell('clock-server', 'ceiling-file')) as typeof CeilingModule
 const { checkBackup } = (await shell('server', 'backup/restore')) as typeof RestoreModule
-const { ContactsFile } = (await shell('server', 'contacts-file')) as typeof ContactsModule
+const { ContactsFile } = (await shell('server', 'runtime-folder/contacts-file')) as typeof ContactsModule
 const { DiskStore } = (await shell('server', 'disk/disk-store')) as typeof StoreModule
 const { openHistory } = (await shell('server', 'disk/history/open-history')) as typeof HistoryModule
 

@@ -7,7 +7,7 @@ import { connectAsync } from 'mqtt'
 import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-const preload = new URL('../../../packages/cli/dist/chaos/disk-delay.js', import.meta.url).href
+const preload = new URL('../../../packages/cli/dist/actions/chaos/fleet/disk-delay.js', import.meta.url).href
 
 for (const mode of [[], ['--strict']])
   test.serial(

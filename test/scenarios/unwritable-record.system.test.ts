@@ -1,7 +1,7 @@
 /** A strict cluster reports that its membership record is unwritable before a failover or a drain needs to write it. */
 import { mkdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
+import { EtcdProcess } from '@jwp/cli/dist/actions/chaos/fleet/etcd-process.js'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { Workload } from '../support/workload.js'

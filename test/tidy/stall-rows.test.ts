@@ -33,7 +33,7 @@ test('the stalls benchmark has a row for every HTTP endpoint of clients and page
     ...foundIn('shell/protocols/http/http-clients.ts', /'(\/[\w/-]+)': \['(\w+)'/g).map(
       ([, path, method]) => `${method} ${path}`,
     ),
-    ...foundIn('shell/site-routes.ts', /route\('(\/[^']*)'/g).map(([, path]) => `GET ${path}`),
+    ...foundIn('shell/port/site-routes.ts', /route\('(\/[^']*)'/g).map(([, path]) => `GET ${path}`),
   ]
   t.true(endpoints.includes('POST /publish') && endpoints.includes('GET /client.js'))
   t.deepEqual(await withoutRow(endpoints), [])

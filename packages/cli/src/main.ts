@@ -8,12 +8,12 @@ import { createRequire } from 'node:module'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { hostNames } from '@jwp/lines/internal'
-import { rewriteArgv } from './argv/argv-rewriting.js'
-import { knownFlagsOf, singleDashFlagsOf } from './argv/known-flags.js'
-import { explainFailure } from './failure/explain-failure.js'
-import { printFailure } from './failure/print-failure.js'
-import { guardOutput } from './run/output-guard.js'
-import { printWarning } from './terminal/print.js'
+import { rewriteArgv } from './shared/flags/argv-rewriting.js'
+import { knownFlagsOf, singleDashFlagsOf } from './shared/flags/known-flags.js'
+import { explainFailure } from './shared/run/explain-failure.js'
+import { printFailure } from './shared/run/print-failure.js'
+import { guardOutput } from './shared/run/output-guard.js'
+import { printWarning } from './shared/terminal/print.js'
 
 /** Runs one `jwp` command line. Failures are printed for people and set the exit code; nothing is thrown. */
 export async function main(argv: readonly string[]): Promise<void> {

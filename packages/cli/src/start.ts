@@ -1,6 +1,6 @@
 /** The entry point of a `jwp` process. It installs signal handlers before loading anything slow. */
-import { watchSignalsEarly } from './run/early-signals.js'
-import { setAccountFallbacks } from './run/without-account.js'
+import { watchSignalsEarly } from './shared/run/early-signals.js'
+import { setAccountFallbacks } from './shared/run/without-account.js'
 
 export async function start(argv: readonly string[]): Promise<void> {
   watchSignalsEarly(argv[0])

@@ -1,8 +1,8 @@
 import test from 'ava'
-import { rewriteArgv } from '#dist/argv/argv-rewriting.js'
-import { argumentsForFlags, knownFlagsOf } from '#dist/argv/known-flags.js'
+import { rewriteArgv } from '#dist/shared/flags/argv-rewriting.js'
+import { argumentsForFlags, knownFlagsOf } from '#dist/shared/flags/known-flags.js'
 import { COMMANDS } from '#dist/command-table.js'
-import { sharedServerFlags } from '#dist/flags/server-flags.js'
+import { sharedServerFlags } from '#dist/shared/flags/server-flags.js'
 
 const up = knownFlagsOf(COMMANDS['up']!)
 const networkWide = knownFlagsOf({ flags: sharedServerFlags })

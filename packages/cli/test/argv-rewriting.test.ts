@@ -1,6 +1,6 @@
 import test from 'ava'
-import { rewriteArgv, type KnownFlags } from '#dist/argv/argv-rewriting.js'
-import { knownFlagsOf } from '#dist/argv/known-flags.js'
+import { rewriteArgv, type KnownFlags } from '#dist/shared/flags/argv-rewriting.js'
+import { knownFlagsOf } from '#dist/shared/flags/known-flags.js'
 import { COMMANDS } from '#dist/command-table.js'
 
 const server: KnownFlags = knownFlagsOf(COMMANDS['server']!)

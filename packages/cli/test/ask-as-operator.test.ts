@@ -7,9 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { askAsOperator, operatorTarget, type OperatorTarget } from '#dist/access/ask-as-operator.js'
-import { runBackup } from '#dist/backup/run-backup.js'
-import { EventDeduplicator } from '#dist/events/event-line.js'
+import { askAsOperator, operatorTarget, type OperatorTarget } from '#dist/shared/access/ask-as-operator.js'
+import { runBackup } from '#dist/actions/backup/run-backup.js'
+import { EventDeduplicator } from '#dist/actions/events/event-line.js'
 import { runJwp } from './support/run-jwp.js'
 
 async function fakeServer(t: ExecutionContext, answers: RequestListener): Promise<OperatorTarget> {

@@ -1,9 +1,9 @@
 /** Which of its flags a server forwards to the servers that it starts by autoscaling. */
 import test from 'ava'
-import { rewriteArgv } from '#dist/argv/argv-rewriting.js'
-import { knownFlagsOf } from '#dist/argv/known-flags.js'
+import { rewriteArgv } from '#dist/shared/flags/argv-rewriting.js'
+import { knownFlagsOf } from '#dist/shared/flags/known-flags.js'
 import { COMMANDS } from '#dist/command-table.js'
-import { autoscaleProgram } from '#dist/server/autoscale-program.js'
+import { autoscaleProgram } from '#dist/actions/server/autoscale-program.js'
 
 function handedOn(line: string, dataFolder?: string): string[] {
   const argv = rewriteArgv(line.split(' '), knownFlagsOf(COMMANDS['server']!))

@@ -1,9 +1,9 @@
 /** The optional features of a chaos run, which are chosen deterministically from the seed. */
 import test from 'ava'
 import fc from 'fast-check'
-import { chooseExtras } from '#dist/chaos/choose-extras.js'
-import { drawExtras, extras, withDependencies } from '#dist/chaos/extra.js'
-import { drawRegions, longestRoundTripMs, oneWayMs } from '#dist/chaos/regions.js'
+import { chooseExtras } from '#dist/actions/chaos/choose-extras.js'
+import { drawExtras, extras, withDependencies } from '#dist/actions/chaos/schedule/extra.js'
+import { drawRegions, longestRoundTripMs, oneWayMs } from '#dist/actions/chaos/fleet/regions.js'
 
 test('a seed always selects the same optional chaos features, and each is on for some seeds and off for others', (t) => {
   const drawn = Array.from({ length: 40 }, (_, seed) => drawExtras(seed))

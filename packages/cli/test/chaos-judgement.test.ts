@@ -1,14 +1,19 @@
 /** Which guarantees `jwp chaos` checks, decided from the injected faults rather than from the servers' reports. */
 import test from 'ava'
-import { auditDeliveries } from '#dist/demo/delivery-audit.js'
-import { SteadyPublisher } from '#dist/demo/steady-publisher.js'
-import { PartitionTable } from '#dist/chaos/partition-table.js'
-import { partitionSides, partitionFromClients, isolate, partitionPair } from '#dist/chaos/partitions.js'
-import { ServerEvents } from '#dist/chaos/server-events.js'
-import type { Fault } from '#dist/chaos/fault.js'
-import { medianAndP99 } from '#dist/chaos/healing-times.js'
-import { busyMachine, OrderExemptions, orderExemption } from '#dist/chaos/order-guarantee.js'
-import type { InjectedFault } from '#dist/chaos/inject-fault.js'
+import { auditDeliveries } from '#dist/shared/workload/delivery-audit.js'
+import { SteadyPublisher } from '#dist/shared/workload/steady-publisher.js'
+import { PartitionTable } from '#dist/actions/chaos/fleet/partition-table.js'
+import {
+  partitionSides,
+  partitionFromClients,
+  isolate,
+  partitionPair,
+} from '#dist/actions/chaos/fleet/partitions.js'
+import { ServerEvents } from '#dist/actions/chaos/fleet/server-events.js'
+import type { Fault } from '#dist/actions/chaos/schedule/fault.js'
+import { medianAndP99 } from '#dist/actions/chaos/checks/healing-times.js'
+import { busyMachine, OrderExemptions, orderExemption } from '#dist/actions/chaos/checks/order-guarantee.js'
+import type { InjectedFault } from '#dist/actions/chaos/faults/inject-fault.js'
 import { Relay, type Flow } from '@jwp/transport'
 
 const struck = (fault: Fault, fromMs: number, toMs: number, skipReason?: string): InjectedFault => ({

@@ -1,6 +1,6 @@
 /** The checker for MQTT deliveries in a chaos run. */
 import test from 'ava'
-import { judgeMqtt, type MqttNotes } from '#dist/chaos/mqtt/mqtt-guarantee.js'
+import { judgeMqtt, type MqttNotes } from '#dist/actions/chaos/clients/mqtt/mqtt-guarantee.js'
 
 /** m1 has published 1, 2 and 3, and gets them all; m2 gets `numbers`. */
 function judged([from, to]: readonly [1 | 2, 1 | 2], numbers: readonly number[], hasTotalOrder = true) {

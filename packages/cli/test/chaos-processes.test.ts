@@ -1,6 +1,6 @@
 /** Two faults in one round can overlap, so that a process is killed while it restarts. */
 import test, { type ExecutionContext } from 'ava'
-import { RelayedProcess } from '#dist/chaos/relayed-process.js'
+import { RelayedProcess } from '#dist/actions/chaos/fleet/relayed-process.js'
 import { eventually, freePort, Relay } from '@jwp/transport'
 
 async function behindRelay(t: ExecutionContext): Promise<{ process: RelayedProcess; ends: string[] }> {

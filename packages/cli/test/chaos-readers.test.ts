@@ -6,10 +6,10 @@ import {
   type ReadingResult,
   type TopicReader,
   type Visit,
-} from '#dist/chaos/readers/topic-guarantee.js'
-import { matches } from '#dist/chaos/readers/topic-filter.js'
-import { mayRepeatFrom } from '#dist/chaos/readers/allowed-redelivery.js'
-import { timestampFaults } from '#dist/chaos/timestamp-guarantee.js'
+} from '#dist/actions/chaos/clients/readers/topic-guarantee.js'
+import { matches } from '#dist/actions/chaos/clients/readers/topic-filter.js'
+import { mayRepeatFrom } from '#dist/actions/chaos/clients/readers/allowed-redelivery.js'
+import { timestampFaults } from '#dist/actions/chaos/checks/timestamp-guarantee.js'
 
 test('the chaos checker matches filters as docs/build/topics.md specifies', (t) => {
   const meant: readonly [filter: string, topics: string, others: string][] = [

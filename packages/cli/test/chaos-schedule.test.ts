@@ -1,9 +1,15 @@
 /** The fault schedule that `jwp chaos` generates from a seed is deterministic and respects the options. */
 import test from 'ava'
 import fc from 'fast-check'
-import { drawSchedule, type ScheduleOptions } from '#dist/chaos/draw-schedule.js'
-import { describeFault } from '#dist/chaos/describe-fault.js'
-import { durationOf, endsServers, faultFamilies, isPartition, type Fault } from '#dist/chaos/fault.js'
+import { drawSchedule, type ScheduleOptions } from '#dist/actions/chaos/schedule/draw-schedule.js'
+import { describeFault } from '#dist/actions/chaos/schedule/describe-fault.js'
+import {
+  durationOf,
+  endsServers,
+  faultFamilies,
+  isPartition,
+  type Fault,
+} from '#dist/actions/chaos/schedule/fault.js'
 
 const options: ScheduleOptions = {
   seed: 1,

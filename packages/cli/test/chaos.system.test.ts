@@ -1,6 +1,6 @@
 /** Short runs of `jwp chaos` with fixed seeds and real processes. */
 import test from 'ava'
-import type { ChaosReport } from '#dist/chaos/chaos-report.js'
+import type { ChaosReport } from '#dist/actions/chaos/report/chaos-report.js'
 import { runJwp } from './support/run-jwp.js'
 
 test.serial('jwp chaos finds no violation with five servers and all default fault families', async (t) => {

@@ -4,8 +4,8 @@ import { parse } from '@oclif/core/parser'
 import test from 'ava'
 import { transform } from 'esbuild'
 import { parse as parseYaml } from 'yaml'
-import { rewriteArgv } from '#dist/argv/argv-rewriting.js'
-import { knownFlagsOf } from '#dist/argv/known-flags.js'
+import { rewriteArgv } from '#dist/shared/flags/argv-rewriting.js'
+import { knownFlagsOf } from '#dist/shared/flags/known-flags.js'
 import { COMMANDS } from '#dist/command-table.js'
 
 const root = new URL('../../../../', import.meta.url)

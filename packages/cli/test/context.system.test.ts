@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { freePort, lockForProcess } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { withContext } from '#dist/context/active-context.js'
+import { withContext } from '#dist/shared/context/active-context.js'
 import { runJwp } from './support/run-jwp.js'
 
 async function setUp(t: ExecutionContext) {
@@ -97,8 +97,8 @@ test('a request for confirmation names the context, or the address that has repl
   const { file, ports } = await setUp(t)
   const questionWith = (...flags: string[]): string => {
     const script = `
-      const { withContext } = await import('${import.meta.resolve('#dist/context/active-context.js')}')
-      const { isConfirmed } = await import('${import.meta.resolve('#dist/terminal/confirm.js')}')
+      const { withContext } = await import('${import.meta.resolve('#dist/shared/context/active-context.js')}')
+      const { isConfirmed } = await import('${import.meta.resolve('#dist/shared/access/confirm.js')}')
       withContext(${JSON.stringify(['--context=prod', ...flags])}, 'operator', ['rh', 'rp'])
       await isConfirmed('Purge?')`
     const options = { env: { JWP_CONTEXTS_FILE: file }, input: '', encoding: 'utf8' } as const

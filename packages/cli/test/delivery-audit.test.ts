@@ -4,7 +4,7 @@ import {
   isClean,
   type PublisherRecord,
   type ReceiverRecord,
-} from '#dist/demo/delivery-audit.js'
+} from '#dist/shared/workload/delivery-audit.js'
 
 /** Parses deliveries such as `"p1 q1 p2"` (publisher letter, message number). */
 function receiver(name: string, text: string): ReceiverRecord {

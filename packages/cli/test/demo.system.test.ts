@@ -1,7 +1,7 @@
 /** The complete demo, as `npm run demo` runs it, with real processes. */
 import test from 'ava'
-import { drawReport, isSuccess, type DemoReport } from '#dist/demo/demo-report.js'
-import { plain } from '#dist/terminal/palette.js'
+import { drawReport, isSuccess, type DemoReport } from '#dist/actions/demo/demo-report.js'
+import { plain } from '#dist/shared/terminal/palette.js'
 import { runJwp } from './support/run-jwp.js'
 
 test('jwp demo kills three servers and accounts for every message', async (t) => {

@@ -1,6 +1,6 @@
 import { serverVersions } from '@jwp/server/internal'
 import test from 'ava'
-import { describeLevel } from '#dist/level/describe-level.js'
+import { describeLevel } from '#dist/actions/level/describe-level.js'
 import { silentServer, status } from './support/statuses.js'
 
 const levels = { level: 5, speaks: 5, newest: 6 }

@@ -2,11 +2,11 @@
 import type { ClientDetail, MessageReport, PayloadPreview, TopicReport } from '@jwp/protocol/internal'
 import test from 'ava'
 import stringWidth from 'string-width'
-import { drawClient, drawVerdict } from '#dist/clients/draw-client.js'
-import { drawCandidates, drawClients } from '#dist/clients/draw-clients.js'
-import { payloadText } from '#dist/terminal/payload-text.js'
-import { ageOf } from '#dist/terminal/readable-numbers.js'
-import { drawTopics } from '#dist/topics/draw-topics.js'
+import { drawClient, drawVerdict } from '#dist/actions/clients/draw-client.js'
+import { drawCandidates, drawClients } from '#dist/actions/clients/draw-clients.js'
+import { payloadText } from '#dist/shared/terminal/payload-text.js'
+import { ageOf } from '#dist/shared/terminal/readable-numbers.js'
+import { drawTopics } from '#dist/actions/topics/draw-topics.js'
 
 const nowMs = 600_000
 const lamp: ClientDetail = {

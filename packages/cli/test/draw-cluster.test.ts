@@ -1,7 +1,7 @@
 import test from 'ava'
-import { drawCluster } from '#dist/tree/draw-cluster.js'
+import { drawCluster } from '#dist/actions/tree/draw-cluster.js'
 import { isWhole } from '@jwp/server'
-import { plain } from '#dist/terminal/palette.js'
+import { plain } from '#dist/shared/terminal/palette.js'
 import { ancestor, silentServer, status } from './support/statuses.js'
 
 const whole = {

@@ -1,11 +1,11 @@
 /** The screen of `jwp top`, computed from two polls of the servers. */
 import test from 'ava'
 import { asClientId, asServerId, type ServerStatus } from '@jwp/protocol'
-import { plain } from '#dist/terminal/palette.js'
-import { short } from '#dist/terminal/readable-numbers.js'
-import { drawLoad, sortKeyOf } from '#dist/top/draw-load.js'
-import type { Load, LoadPoll } from '#dist/top/load-walk.js'
-import { clusterLoad } from '#dist/top/cluster-load.js'
+import { plain } from '#dist/shared/terminal/palette.js'
+import { short } from '#dist/shared/terminal/readable-numbers.js'
+import { drawLoad, sortKeyOf } from '#dist/actions/top/draw-load.js'
+import type { Load, LoadPoll } from '#dist/actions/top/load-walk.js'
+import { clusterLoad } from '#dist/actions/top/cluster-load.js'
 import { silentServer, status } from './support/statuses.js'
 
 interface Sketch {

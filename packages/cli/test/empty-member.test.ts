@@ -1,5 +1,5 @@
 import test from 'ava'
-import { nextStep, type Answer, type ListedMember } from '#dist/etcd/empty-member.js'
+import { nextStep, type Answer, type ListedMember } from '#dist/actions/etcd/empty-member.js'
 
 const unused = (name: string): ListedMember => ({ name, peerURLs: [`peer-${name}`] })
 const started = (name: string): ListedMember => ({ ...unused(name), clientURLs: [`client-${name}`] })

@@ -1,7 +1,7 @@
 /** The findings that `jwp doctor` derives from server statuses. */
 import test from 'ava'
 import type { MachineFacts, ServerStatus } from '@jwp/protocol'
-import { findingsIn } from '#dist/doctor/findings.js'
+import { findingsIn } from '#dist/actions/doctor/findings.js'
 import { silentServer, status } from './support/statuses.js'
 
 const root = status('a', { role: 'root', children: 'b', clock: 'clock' })

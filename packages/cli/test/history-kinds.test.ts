@@ -1,6 +1,6 @@
 import test from 'ava'
-import { pageBound, policyAge, policyBytes } from '#dist/options/history-kinds.js'
-import { moment } from '#dist/options/moment-kind.js'
+import { pageBound, policyAge, policyBytes } from '#dist/shared/options/history-kinds.js'
+import { moment } from '#dist/shared/options/moment-kind.js'
 
 process.env['TZ'] = 'Asia/Tokyo'
 

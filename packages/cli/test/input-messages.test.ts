@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 import test from 'ava'
 import fc from 'fast-check'
-import { inputLines } from '#dist/client/input-lines.js'
-import { inputMessages } from '#dist/client/input-messages.js'
+import { inputLines } from '#dist/actions/client/input-lines.js'
+import { inputMessages } from '#dist/actions/client/input-messages.js'
 
 async function read(input: string | Buffer): Promise<unknown[]> {
   const lines = inputLines(Readable.from([Buffer.from(input)]), new AbortController().signal)

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { readLimits, type Limits } from '#dist/reload/limits-file.js'
+import { readLimits, type Limits } from '#dist/shared/reload/limits-file.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'jwp-limits-'))
 test.after.always(() => rmSync(folder, { recursive: true }))

@@ -35,7 +35,7 @@ async function loadedBy(t: ExecutionContext, program: readonly string[]): Promis
 }
 
 const needless =
-  /\/(packages\/(simulator|client)|cli\/dist\/(chaos|demo|sim|tree|up|client)|etcd|node_modules\/(lmdb|prom-client|fs-native-extensions|typescript|log-update))\//
+  /\/(packages\/(simulator|client)|cli\/dist\/actions\/(chaos|demo|sim|tree|up|client)|etcd|node_modules\/(lmdb|prom-client|fs-native-extensions|typescript|log-update))\//
 
 test('run from dist, jwp server loads no other command, LMDB or metrics library before it listens', async (t) => {
   const start = `import(${JSON.stringify(new URL('../../dist/start.js', import.meta.url).href)})`

@@ -1,7 +1,7 @@
 /** What `jwp doctor` says about lost messages. */
 import test from 'ava'
 import { asServerName, type LossStatus } from '@jwp/protocol'
-import { historyFindings, lossFindings } from '#dist/doctor/loss-findings.js'
+import { historyFindings, lossFindings } from '#dist/actions/doctor/loss-findings.js'
 
 const found = (...losses: LossStatus[]) => lossFindings({ name: asServerName('a'), losses })
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { openBrowser } from '#dist/dashboard/open-browser.js'
+import { openBrowser } from '#dist/actions/dashboard/open-browser.js'
 
 test.serial(
   'openBrowser does not wait for an opener that keeps running, and detects a failing or missing one',

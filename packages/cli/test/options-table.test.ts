@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { COMMANDS } from '#dist/command-table.js'
-import { optionOf } from '#dist/flags/flags-from.js'
+import { optionOf } from '#dist/shared/flags/flags-from.js'
 import { optionsTable } from './support/options-table.js'
 
 const docs = fileURLToPath(new URL('../../../../docs/', import.meta.url))

@@ -11,7 +11,7 @@ import {
 } from '@jwp/protocol/options'
 import { autoscaleOptions, dataOptions, ownServerOptions, sharedServerOptions } from '@jwp/server/options'
 import { COMMANDS } from '#dist/command-table.js'
-import { optionOf } from '#dist/flags/flags-from.js'
+import { optionOf } from '#dist/shared/flags/flags-from.js'
 
 const flags = Object.entries(COMMANDS).flatMap(([command, { flags }]) =>
   Object.entries(flags).map(([name, flag]) => ({ command, name, flag, option: optionOf(flag) })),

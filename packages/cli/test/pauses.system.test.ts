@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { isClean } from '#dist/demo/delivery-audit.js'
+import { isClean } from '#dist/shared/workload/delivery-audit.js'
 import { FleetUnderTest } from './support/fleet-under-test.js'
 
 /** The heartbeat timeout minus one heartbeat and a margin. A pause that overran this on a busy machine is retried. */

@@ -1,6 +1,6 @@
 /** What `jwp doctor` says about quotas. */
 import test from 'ava'
-import { quotaFindings } from '#dist/doctor/quota-findings.js'
+import { quotaFindings } from '#dist/actions/doctor/quota-findings.js'
 
 const server = (name: string, used: number, limit: number) =>
   ({ name, quotas: [{ name: 'connection-memory', unit: 'bytes', used, limit, refusals: 0 }] }) as never

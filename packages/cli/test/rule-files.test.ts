@@ -1,11 +1,11 @@
 /** Reading and writing the files of ACL rules and retention policies. */
 import test from 'ava'
-import { parseYaml } from '#dist/config/yaml-file.js'
-import { aclFormat } from '#dist/rules/acl-file.js'
-import { ruleKey, ruleText, type AclRule } from '#dist/rules/acl-rule.js'
-import { changesBetween, setOf, type RuleSet } from '#dist/rules/changes.js'
-import { retentionFormat } from '#dist/rules/retention-file.js'
-import { ruleFileText, rulesIn, type RuleFormat } from '#dist/rules/rule-file.js'
+import { parseYaml } from '#dist/shared/config/yaml-file.js'
+import { aclFormat } from '#dist/actions/rules/acl-file.js'
+import { ruleKey, ruleText, type AclRule } from '#dist/actions/rules/acl-rule.js'
+import { changesBetween, setOf, type RuleSet } from '#dist/actions/rules/changes.js'
+import { retentionFormat } from '#dist/actions/rules/retention-file.js'
+import { ruleFileText, rulesIn, type RuleFormat } from '#dist/actions/rules/rule-file.js'
 
 const read = <Item>(content: string | Buffer, format: RuleFormat<Item>): RuleSet<Item> =>
   rulesIn(parseYaml(Buffer.from(content), 'f'), 'f', format)

@@ -2,8 +2,8 @@
 import { accessKinds, changedRule, type PublisherId } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { planAcl } from '#dist/rules/acl-plan.js'
-import { hasPlaceholders, ruleKey, type AclRule } from '#dist/rules/acl-rule.js'
+import { planAcl } from '#dist/actions/rules/acl-plan.js'
+import { hasPlaceholders, ruleKey, type AclRule } from '#dist/actions/rules/acl-rule.js'
 import {
   applyChange,
   changesBetween,
@@ -11,8 +11,8 @@ import {
   setOf,
   type Change,
   type RuleSet,
-} from '#dist/rules/changes.js'
-import { planRetention, type Policy } from '#dist/rules/retention-plan.js'
+} from '#dist/actions/rules/changes.js'
+import { planRetention, type Policy } from '#dist/actions/rules/retention-plan.js'
 import type * as Evaluator from '../../server/dist/core/broker/acl/access-rules.js'
 import type * as StoredRules from '../../server/dist/core/broker/common/stored-rules.js'
 import type * as Policies from '../../server/dist/core/broker/retention/policy-index.js'

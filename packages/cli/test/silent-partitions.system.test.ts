@@ -1,9 +1,9 @@
 /** Silent partitions (no FIN or RST) between real processes: the tree heals around them, and merges afterwards. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { partitionSides, isolate, partitionPair } from '#dist/chaos/partitions.js'
-import { loopbackAddresses } from '#dist/chaos/loopback-addresses.js'
-import { isClean } from '#dist/demo/delivery-audit.js'
+import { partitionSides, isolate, partitionPair } from '#dist/actions/chaos/fleet/partitions.js'
+import { loopbackAddresses } from '#dist/actions/chaos/fleet/loopback-addresses.js'
+import { isClean } from '#dist/shared/workload/delivery-audit.js'
 import { FleetUnderTest } from './support/fleet-under-test.js'
 import { runJwp } from './support/run-jwp.js'
 

@@ -2,7 +2,7 @@
 import test from 'ava'
 import type { ServerStatus } from '@jwp/protocol'
 import type { StrictStatus } from '@jwp/protocol/internal'
-import { findingsIn } from '#dist/doctor/findings.js'
+import { findingsIn } from '#dist/actions/doctor/findings.js'
 import { status } from './support/statuses.js'
 
 const hosts = ['alpha', 'beta', 'gamma']

@@ -5,7 +5,7 @@
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { isolate } from '#dist/chaos/partitions.js'
+import { isolate } from '#dist/actions/chaos/fleet/partitions.js'
 import { connect, MessageRefused, type Connection } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import { FleetUnderTest } from './support/fleet-under-test.js'

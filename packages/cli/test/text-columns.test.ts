@@ -1,8 +1,8 @@
 /** Table columns line up on the terminal for names in any script. */
 import stringWidth from 'string-width'
 import test from 'ava'
-import { plain } from '#dist/terminal/palette.js'
-import { textColumns } from '#dist/terminal/text-columns.js'
+import { plain } from '#dist/shared/terminal/palette.js'
+import { textColumns } from '#dist/shared/terminal/text-columns.js'
 
 test('wide characters, combining marks and emoji do not shift table columns', (t) => {
   const names = ['ann', '東京', 'ｆｕｌｌ', 'e\u0301te\u0301', '👩‍👩‍👧', '🇨🇭', '']

@@ -1,7 +1,7 @@
 /** The advice for login failures that a different password would not fix. */
 import { LoginFailed } from '@jwp/client'
 import test from 'ava'
-import { explainLogin } from '#dist/client/explain-login.js'
+import { explainLogin } from '#dist/actions/client/explain-login.js'
 
 test('the advice for a ban or a refused token does not suggest a wrong password', (t) => {
   const explained = (info: string, code?: 'banned'): unknown =>

@@ -2,11 +2,11 @@
 import test from 'ava'
 import { asEpoch, asPublisherId, asServerId, timestampAtUnixMs } from '@jwp/protocol'
 import type { Passage } from '@jwp/server'
-import { plain } from '#dist/terminal/palette.js'
-import { drawMessage } from '#dist/trace/draw-message.js'
-import { Timelines } from '#dist/trace/timelines.js'
-import { tracedMessage } from '#dist/trace/traced-message.js'
-import { ClockOffsets } from '#dist/trace/clock-offsets.js'
+import { plain } from '#dist/shared/terminal/palette.js'
+import { drawMessage } from '#dist/actions/trace/draw-message.js'
+import { Timelines } from '#dist/actions/trace/timelines.js'
+import { tracedMessage } from '#dist/actions/trace/traced-message.js'
+import { ClockOffsets } from '#dist/actions/trace/clock-offsets.js'
 
 const [a, b, c] = [asServerId('a#1'), asServerId('b#1'), asServerId('c#1')]
 

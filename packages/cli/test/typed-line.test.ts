@@ -1,12 +1,12 @@
 /** Parsing the client's input lines, and suggestions for unknown commands. */
 import { Readable } from 'node:stream'
 import test from 'ava'
-import { didYouMean } from '#dist/argv/did-you-mean.js'
-import { messageIn } from '#dist/client/direct-messages.js'
-import { helpLines, terminalCommandOf } from '#dist/client/terminal-commands.js'
-import { inexactNumberIn } from '#dist/client/exact-json.js'
-import { inputLines } from '#dist/client/input-lines.js'
-import { activityOfPipedLine, activityOfTypedLine, readTypedLine } from '#dist/client/typed-line.js'
+import { didYouMean } from '#dist/shared/terminal/did-you-mean.js'
+import { messageIn } from '#dist/actions/client/direct-messages.js'
+import { helpLines, terminalCommandOf } from '#dist/actions/client/terminal-commands.js'
+import { inexactNumberIn } from '#dist/actions/client/exact-json.js'
+import { inputLines } from '#dist/actions/client/input-lines.js'
+import { activityOfPipedLine, activityOfTypedLine, readTypedLine } from '#dist/actions/client/typed-line.js'
 
 const activity = (fields: Record<string, unknown>) => ({ is: 'activity', activity: fields })
 

@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { PassThrough } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { rowsAbove, TypingRegion } from '#dist/terminal/typing-region.js'
+import { rowsAbove, TypingRegion } from '#dist/shared/terminal/typing-region.js'
 import { VirtualTerminal } from './support/virtual-terminal.js'
 
 const columns = 20

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { randomPassword } from '#dist/users/random-password.js'
-import { cellOf } from '#dist/users/spreadsheet-cells.js'
-import { readUserList } from '#dist/users/user-list.js'
+import { randomPassword } from '#dist/actions/users/random-password.js'
+import { cellOf } from '#dist/actions/users/spreadsheet-cells.js'
+import { readUserList } from '#dist/actions/users/user-list.js'
 
 async function read(t: ExecutionContext, content: string | Buffer): Promise<(string | undefined)[][]> {
   const folder = mkdtempSync(join(tmpdir(), 'jwp-test-'))

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { parseYaml, type YamlValue } from '#dist/config/yaml-file.js'
+import { parseYaml, type YamlValue } from '#dist/shared/config/yaml-file.js'
 
 function plain(value: YamlValue): unknown {
   if (value.type === 'list') return value.items.map(plain)

@@ -2,8 +2,8 @@ import test from 'ava'
 import { asClientId } from '@jwp/protocol'
 import type { ServerInput } from '@jwp/server/core'
 import { eventually } from '@jwp/transport'
-import { BufferWatch } from '#dist/shell/buffer-watch.js'
-import type { ClientConnection } from '#dist/shell/client-connection.js'
+import { BufferWatch } from '#dist/shell/clients/buffer-watch.js'
+import type { ClientConnection } from '#dist/shell/clients/client-connection.js'
 
 test('a payload that several sockets have yet to send counts once towards the limit on buffers', async (t) => {
   const payload = new Uint8Array(1_000)

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import test from 'ava'
-import { startCheck } from '#dist/shell/disk/check-process.js'
+import { startCheck } from '#dist/shell/disk/lmdb/check-process.js'
 
 for (const [signal, verdict] of [
   ['SIGBUS', { flaw: 'reading it crashes with SIGBUS' }],

@@ -1,6 +1,6 @@
 import test from 'ava'
 import * as zlib from 'node:zlib'
-import { crc32 } from '#dist/shell/disk/checksum.js'
+import { crc32 } from '#dist/shell/disk/records/checksum.js'
 
 test('checksums are those of zlib, which released versions wrote, at every length, offset and seed', (t) => {
   const bytes = Uint8Array.from({ length: 70_000 }, (_, k) => (k * k) >>> 3)

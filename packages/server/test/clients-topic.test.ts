@@ -1,7 +1,7 @@
 /** Connection events on `$sys/clients` at a single server. The simulator checks failovers and partitions. */
 import type { ServerEvent } from '@jwp/server/core'
 import test from 'ava'
-import { ClientEventLimit } from '#dist/shell/client-event-limit.js'
+import { ClientEventLimit } from '#dist/shell/logging/client-event-limit.js'
 import { HistoryCore } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
 import { connect, disconnect, subscribe } from './support/mqtt-fixture.js'

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { asClientId } from '@jwp/protocol'
 import type { ServerInput } from '@jwp/server/core'
 import test from 'ava'
-import { CloseShare, closesPerTurn } from '#dist/shell/close-share.js'
+import { CloseShare, closesPerTurn } from '#dist/shell/clients/close-share.js'
 
 test('thousands of ended connections reach the core over several turns, in order, and a few at once', async (t) => {
   const [reported, handled]: [ServerInput[], ServerInput[]] = [[], []]

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { cannotUse, DamagedFolder } from '#dist/shell/disk/damaged-folder.js'
-import { DamagedData } from '#dist/shell/disk/record.js'
+import { cannotUse, DamagedFolder } from '#dist/shell/disk/folder/damaged-folder.js'
+import { DamagedData } from '#dist/shell/disk/records/record.js'
 
 test('a failed checksum or a corrupt LMDB page marks the folder as damaged', (t) => {
   for (const error of [

@@ -18,7 +18,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import { setAside } from '#dist/shell/disk/set-aside.js'
+import { setAside } from '#dist/shell/disk/folder/set-aside.js'
 import { newFolder, openStore, segmentBytes, segmentFiles, segmentText } from './support/history-fixtures.js'
 import { bodyOf, coverageUpTo, epoch, indexesIn, messageAt, range } from './support/stored-messages.js'
 

@@ -1,6 +1,6 @@
 /** Free space on file systems whose transfer size is not their block size. */
 import test from 'ava'
-import { spaceFrom } from '#dist/shell/disk/disk-space.js'
+import { spaceFrom } from '#dist/shell/disk/folder/disk-space.js'
 
 const virtiofs = { bsize: 1_048_576, blocks: 1_000, bavail: 10 }
 

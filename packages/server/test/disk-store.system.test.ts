@@ -38,13 +38,13 @@ import {
   type StoredState,
 } from '@jwp/server/core'
 import { startServer } from '@jwp/server'
-import { DamagedFolder } from '#dist/shell/disk/damaged-folder.js'
+import { DamagedFolder } from '#dist/shell/disk/folder/damaged-folder.js'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
-import { checkFile } from '#dist/shell/disk/lmdb-file.js'
-import { fact } from '#dist/shell/disk/read-state.js'
-import { encodeRecord } from '#dist/shell/disk/record.js'
-import { firstFormat, newestFormat, openTables } from '#dist/shell/disk/tables.js'
-import { CannotStart } from '#dist/shell/server-process-options.js'
+import { checkFile } from '#dist/shell/disk/lmdb/lmdb-file.js'
+import { fact } from '#dist/shell/disk/tables/read-state.js'
+import { encodeRecord } from '#dist/shell/disk/records/record.js'
+import { firstFormat, newestFormat, openTables } from '#dist/shell/disk/tables/tables.js'
+import { CannotStart } from '#dist/shell/options/server-process-options.js'
 import { canonical, changesOf, turns, type Turn } from './support/random-changes.js'
 
 const me: Address = { name: asServerName('me'), host: 'localhost', port: 1, secret: 'mine' }

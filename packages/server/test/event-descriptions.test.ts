@@ -1,7 +1,7 @@
 import test from 'ava'
 import { asPublisherId, asServerId } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
-import { describeEvent } from '#dist/shell/describe-event.js'
+import { describeEvent } from '#dist/shell/logging/describe-event.js'
 
 const server = asServerId('beta.lan:3781#mwzs5e5j625264')
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { asServerName } from '@jwp/protocol'
 import { CannotStart, findSecret, listLocalServers, startServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { ContactsFile } from '#dist/shell/contacts-file.js'
+import { ContactsFile } from '#dist/shell/runtime-folder/contacts-file.js'
 import { runtimeFolderOfTest, serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 test('a server serves its health, its metrics and a status without secrets over HTTP', async (t) => {

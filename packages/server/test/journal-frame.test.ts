@@ -3,8 +3,8 @@
  * acknowledged. Corruption in an earlier frame is reported as damage.
  */
 import test from 'ava'
-import { frameHeadBytes, framesAfter, sealFrame } from '#dist/shell/disk/journal-frame.js'
-import { DamagedData } from '#dist/shell/disk/record.js'
+import { frameHeadBytes, framesAfter, sealFrame } from '#dist/shell/disk/journal/journal-frame.js'
+import { DamagedData } from '#dist/shell/disk/records/record.js'
 
 const seeds = [11, 12] as const
 

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { asLinkId, toWire } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
-import { LinkShell } from '#dist/shell/link-shell.js'
+import { LinkShell } from '#dist/shell/links/link-shell.js'
 import { partial } from './support/partial.js'
 
 test('bytes of an incomplete message count once as a sign of life from a link, and those of a complete message are not counted again', (t) => {

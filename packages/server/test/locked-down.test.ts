@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { connect, connectAsync, type IClientOptions } from 'mqtt'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { RefusalLog } from '#dist/shell/refusal-log.js'
+import { RefusalLog } from '#dist/shell/logging/refusal-log.js'
 import { askServer } from './support/ask-server.js'
 import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 

@@ -2,7 +2,7 @@
 import test from 'ava'
 import type { ServerEvent } from '@jwp/server/core'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
-import { describeEvent } from '#dist/shell/describe-event.js'
+import { describeEvent } from '#dist/shell/logging/describe-event.js'
 
 function setUp() {
   const time = { nowMs: 1_000 }

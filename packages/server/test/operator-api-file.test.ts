@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { clientProtocols, clientSorts, topicSorts } from '@jwp/protocol/internal'
 import test from 'ava'
 import { parse } from 'yaml'
-import { statusRoutes } from '#dist/shell/http-routes.js'
+import { statusRoutes } from '#dist/shell/port/http-routes.js'
 import { operatorRoutes } from '#dist/shell/operator/routes.js'
 import { TraceRoute } from '#dist/shell/operator/trace-route.js'
 

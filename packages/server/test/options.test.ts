@@ -5,7 +5,7 @@ import { defaultLimits, defaultTiming } from '@jwp/server/core'
 import { autoscaleOptions, serverOptions } from '@jwp/server/options'
 import type { Option } from '@jwp/protocol/options'
 import { asServerName } from '@jwp/protocol'
-import { coreOptionsOf } from '#dist/shell/core-options.js'
+import { coreOptionsOf } from '#dist/shell/options/core-options.js'
 
 const found = {
   self: { name: asServerName('a'), host: 'localhost', port: 1, secret: 'x' },

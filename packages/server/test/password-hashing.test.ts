@@ -2,7 +2,7 @@
 import { scryptSync } from 'node:crypto'
 import test from 'ava'
 import type { ServerInput } from '@jwp/server/core'
-import { SecretHashing } from '#dist/shell/secret-hashing.js'
+import { SecretHashing } from '#dist/shell/passwords/secret-hashing.js'
 
 const salt = '00112233445566778899aabbccddeeff'
 /** The password hash, in the format that every release stores. */

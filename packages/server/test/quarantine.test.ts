@@ -7,7 +7,7 @@ import test from 'ava'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
 import { Quarantine } from '#dist/core/replication/merging/quarantine.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
-import { nodePlatform } from '#dist/shell/platform.js'
+import { nodePlatform } from '#dist/shell/common/platform.js'
 import { partial } from './support/partial.js'
 
 const [cluster, own] = [asEpoch('1.a#1'), asEpoch('1.a#2')]

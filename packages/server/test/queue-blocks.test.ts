@@ -11,9 +11,9 @@ import {
   type PendingEntry,
 } from '@jwp/protocol'
 import fc from 'fast-check'
-import { QueueBlocks } from '#dist/shell/disk/queue-blocks.js'
-import { decodeBlock, decodeRecord } from '#dist/shell/disk/record.js'
-import { diskBlockLimits, type Tables } from '#dist/shell/disk/tables.js'
+import { QueueBlocks } from '#dist/shell/disk/tables/queue-blocks.js'
+import { decodeBlock, decodeRecord } from '#dist/shell/disk/records/record.js'
+import { diskBlockLimits, type Tables } from '#dist/shell/disk/tables/tables.js'
 import { inOrder, keyOf, runOf, span } from './support/random-runs.js'
 
 /** The two tables of the queue, in memory. */

@@ -1,7 +1,7 @@
 /** Password hashing when the queue takes longer than clients wait. */
 import test from 'ava'
 import type { ServerInput } from '@jwp/server/core'
-import { SecretHashing } from '#dist/shell/secret-hashing.js'
+import { SecretHashing } from '#dist/shell/passwords/secret-hashing.js'
 
 test('hash requests that have waited too long are refused unhashed, so that new requests succeed', async (t) => {
   const answers = new Map<number, string>()

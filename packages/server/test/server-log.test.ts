@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asPublisherId } from '@jwp/protocol'
 import { PassThrough } from 'node:stream'
-import { ServerLog } from '#dist/shell/server-log.js'
+import { ServerLog } from '#dist/shell/logging/server-log.js'
 
 async function linesOf(json: boolean, write: (log: ServerLog) => void): Promise<string[]> {
   const stream = new PassThrough()

@@ -1,7 +1,7 @@
 import { serverOptions } from '@jwp/server/options'
 import test from 'ava'
 import { settingMismatches } from '#dist/core/replication/joining/setting-mismatches.js'
-import { sharedSettings } from '#dist/shell/shared-settings.js'
+import { sharedSettings } from '#dist/shell/options/shared-settings.js'
 import { serve } from './support/server-under-test.js'
 
 type Given = Parameters<typeof sharedSettings<typeof serverOptions>>[1]

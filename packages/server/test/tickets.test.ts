@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asPublisherId, type LogEntry } from '@jwp/protocol'
 import { maxTickets, maxTicketsPerUser, Tickets } from '#dist/core/broker/logins/tickets.js'
-import { nodePlatform } from '#dist/shell/platform.js'
+import { nodePlatform } from '#dist/shell/common/platform.js'
 import type { ClientState } from '#dist/core/broker/common/client-state.js'
 import { clientState } from './support/component-fixture.js'
 import { partial } from './support/partial.js'

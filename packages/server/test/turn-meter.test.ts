@@ -1,7 +1,7 @@
 /** The longest turn, on clocks that the test moves. */
 import { setImmediate as nextIteration } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { TurnMeter } from '#dist/shell/turn-meter.js'
+import { TurnMeter } from '#dist/shell/metrics/turn-meter.js'
 
 function meterFor(t: ExecutionContext) {
   const totals = { nowMs: 0, idleMs: 0, cpuMs: 0, cpuReads: 0 }

@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import { fastVerifierOf } from '#dist/core/broker/accounts/fast-hash.js'
-import { nodePlatform } from '#dist/shell/platform.js'
+import { nodePlatform } from '#dist/shell/common/platform.js'
 import { askServer, type OperatorAnswer } from './support/ask-server.js'
 import { RawClient, serve, serveChildOf } from './support/server-under-test.js'
 

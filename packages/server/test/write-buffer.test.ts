@@ -1,5 +1,5 @@
 import test from 'ava'
-import { WriteBuffer } from '#dist/shell/write-buffer.js'
+import { WriteBuffer } from '#dist/shell/clients/write-buffer.js'
 
 const chunks = (byte: number, length = 50_000): Uint8Array[] => [
   new Uint8Array(length).fill(byte),

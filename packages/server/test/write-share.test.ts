@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Writable } from 'node:stream'
 import test from 'ava'
-import { WriteShare, writesPerTurn } from '#dist/shell/write-share.js'
+import { WriteShare, writesPerTurn } from '#dist/shell/clients/write-share.js'
 
 test('a large fan-out is written over several turns, in order, and a small one at once', async (t) => {
   const share = new WriteShare()

@@ -1,5 +1,5 @@
 import { appendFileSync } from 'node:fs'
-import { Subprocess, type SubprocessOptions } from '@jwp/cli/dist/cluster/subprocess.js'
+import { Subprocess, type SubprocessOptions } from '@jwp/cli/dist/shared/cluster/subprocess.js'
 import { eventually } from '@jwp/transport'
 
 /** A process on one of the deployment's hosts. */

@@ -1,14 +1,14 @@
 import { accessKinds, whyNoRule, type Verdict } from '@jwp/protocol'
 import { keywordOf, readPrincipal } from '@jwp/protocol/internal'
 import { text, toggle } from '@jwp/protocol/options'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { warnIfLiteral } from '../options/literal-filter.js'
-import { needsLevel4, ruleText, type AclRule } from '../rules/acl-rule.js'
-import { print, printJson } from '../terminal/print.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { warnIfLiteral } from '../shared/options/literal-filter.js'
+import { needsLevel4, ruleText, type AclRule } from '../actions/rules/acl-rule.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 const verdicts: Readonly<Record<string, Verdict>> = { allow: 'allow', deny: 'deny', reset: 'default' }
 
@@ -51,13 +51,13 @@ export default operatorCommand({
     const { may, filter, who, literal, dryRun, json } = settings
     const action = settings.action.toLowerCase()
     if (dryRun && action !== 'apply') throw wrong('only "apply" takes --dry-run')
-    const { aclStore, listRules, supportsLevel4 } = await import('../rules/acl-store.js')
+    const { aclStore, listRules, supportsLevel4 } = await import('../actions/rules/acl-store.js')
     if (action === 'export' || action === 'apply') {
       if (filter !== undefined || who !== undefined || literal)
         throw CliFailure.usage(
           `"${action}" covers all rules in one file, and takes no filter, --who or --literal`,
         )
-      const { runFileAction } = await import('../rules/run-file-action.js')
+      const { runFileAction } = await import('../actions/rules/run-file-action.js')
       return runFileAction(server, aclStore(server, operatorName(settings.as)), {
         action,
         path: may,
@@ -70,7 +70,7 @@ export default operatorCommand({
       const stored = action === 'reset' && who !== undefined ? await listRules(server) : []
       const rule = ruleOf({ ...settings, action }, stored)
       if (rule.verdict !== 'default' && who !== undefined) {
-        const { ListedUsers } = await import('../rules/listed-users.js')
+        const { ListedUsers } = await import('../actions/rules/listed-users.js')
         const users = new ListedUsers(server)
         const whyNot = await users.whyNot(who)
         if (whyNot !== undefined) throw wrong(whyNot)

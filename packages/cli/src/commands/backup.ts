@@ -1,7 +1,7 @@
 import { text, toggle } from '@jwp/protocol/options'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 export default operatorCommand({
   summary: 'Back up a running cluster to a file.',
@@ -28,7 +28,7 @@ export default operatorCommand({
     },
   },
   async run(settings) {
-    const { runBackup } = await import('../backup/run-backup.js')
+    const { runBackup } = await import('../actions/backup/run-backup.js')
     await runBackup(settings.file, settings)
   },
 })

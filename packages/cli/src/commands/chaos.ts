@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { defineCommand } from '../flags/define-command.js'
-import { chaosOptions } from '../options/chaos-options.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { chaosOptions } from '../actions/chaos/chaos-options.js'
 
 export default defineCommand({
   summary: 'Inject random faults into a real cluster and verify every delivery.',
@@ -18,7 +18,7 @@ export default defineCommand({
   },
   options: chaosOptions,
   async run({ seed = randomInt(1, 1_000_000), ...settings }) {
-    const { runChaos } = await import('../chaos/run-chaos.js')
+    const { runChaos } = await import('../actions/chaos/run-chaos.js')
     await runChaos({
       ...settings,
       seed,

@@ -1,7 +1,7 @@
 import { count, toggle } from '@jwp/protocol/options'
-import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, portOption } from '../options/login-options.js'
-import { topic } from '../options/topic-kind.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { loginOptions, portOption } from '../shared/options/login-options.js'
+import { topic } from '../shared/options/topic-kind.js'
 
 export default defineCommand({
   summary: 'Publish and receive messages interactively or in a pipe.',
@@ -45,10 +45,10 @@ export default defineCommand({
     },
   },
   async run(settings, { flags }) {
-    const { loginFromFlags } = await import('../client/login-from-flags.js')
-    const { logIn } = await import('../client/log-in.js')
-    const { runInteractive } = await import('../client/interactive.js')
-    const { pipe } = await import('../client/pipe.js')
+    const { loginFromFlags } = await import('../actions/client/login-from-flags.js')
+    const { logIn } = await import('../actions/client/log-in.js')
+    const { runInteractive } = await import('../actions/client/interactive.js')
+    const { pipe } = await import('../actions/client/pipe.js')
     const { presence, topic, device } = settings
     const isTerminal = process.stdin.isTTY && process.stdout.isTTY
     const connection = await logIn({

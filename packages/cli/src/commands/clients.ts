@@ -1,11 +1,11 @@
 import { clientProtocols, clientSorts } from '@jwp/protocol/internal'
 import { choice, defineOptions, text, toggle } from '@jwp/protocol/options'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { listOptions } from '../options/list-options.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { listOptions } from '../shared/options/list-options.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 const { json, ...pageOptions } = listOptions
 
@@ -87,11 +87,11 @@ export default operatorCommand({
     refuseForeignFlags(action, { ...settings })
     if (action === 'list') {
       if (id !== undefined) throw wrong('"list" takes no id: use "show" or --search')
-      const { listClients } = await import('../clients/list-clients.js')
+      const { listClients } = await import('../actions/clients/list-clients.js')
       return listClients(server, settings)
     }
     if (!id) throw wrong(`"${action}" requires an id`)
-    const { explainDelivery, kickClient, showClient } = await import('../clients/one-client.js')
+    const { explainDelivery, kickClient, showClient } = await import('../actions/clients/one-client.js')
     const target = { ...settings, id }
     if (action === 'why') {
       if (!topic) throw wrong('"why" requires a topic after the id')

@@ -1,5 +1,5 @@
-import { clockFlags } from '../flags/clock-flags.js'
-import { defineCommand } from '../flags/define-command.js'
+import { clockFlags } from '../shared/flags/clock-flags.js'
+import { defineCommand } from '../shared/flags/define-command.js'
 
 export default defineCommand({
   summary: "Start the clock, the cluster's timestamp service.",
@@ -15,8 +15,8 @@ export default defineCommand({
   },
   flags: clockFlags,
   async run(_settings, { flags }) {
-    const { loadConfiguration } = await import('../config/configuration.js')
-    const { runClock } = await import('../clock/run-clock.js')
+    const { loadConfiguration } = await import('../shared/config/configuration.js')
+    const { runClock } = await import('../actions/clock/run-clock.js')
     await runClock(await loadConfiguration('clock', flags))
   },
 })

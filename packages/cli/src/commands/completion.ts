@@ -1,5 +1,5 @@
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
 
 export default defineCommand({
   summary: 'Print a shell completion script.',
@@ -14,7 +14,7 @@ export default defineCommand({
     shell: argument({ required: true, options: ['bash', 'zsh', 'fish'], description: 'Your shell' }),
   },
   async run(settings, { command }) {
-    const { shells } = await import('../completion/scripts.js')
+    const { shells } = await import('../actions/completion/scripts.js')
     process.stdout.write(shells[settings.shell as keyof typeof shells](command.config.commands))
   },
 })

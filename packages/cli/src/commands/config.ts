@@ -1,8 +1,8 @@
 import { toggle } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { configOption } from '../options/server-command-options.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { configOption } from '../shared/options/server-command-options.js'
 
 export default defineCommand({
   summary: 'Check the configuration of a server or clock, or print its JSON Schema.',
@@ -29,12 +29,12 @@ export default defineCommand({
     const service = rest[0] === 'clock' ? 'clock' : 'server'
     const words = rest[0] === service ? rest.slice(1) : rest
     if (action === 'schema' && words.length === 0) {
-      const { jsonSchemaOf } = await import('../config/json-schema.js')
+      const { jsonSchemaOf } = await import('../shared/config/json-schema.js')
       return void process.stdout.write(`${JSON.stringify(jsonSchemaOf(service), undefined, 2)}\n`)
     }
     if (action !== 'check')
       throw CliFailure.usage('expected "check" or "schema [server|clock]"', 'jwp config check jwp.yaml')
-    const { runCheck } = await import('../config/run-check.js')
+    const { runCheck } = await import('../actions/config/run-check.js')
     const [first = '--', ...others] = words
     await runCheck(service, /^-./.test(first) ? words : [`--config=${first}`, ...others], json)
   },

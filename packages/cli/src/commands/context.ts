@@ -1,8 +1,8 @@
 import { text, toggle, type Option } from '@jwp/protocol/options'
-import type { Context } from '../context/context-file.js'
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, portOption } from '../options/login-options.js'
+import type { Context } from '../shared/context/context-file.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { loginOptions, portOption } from '../shared/options/login-options.js'
 
 const file = (flag: string, help: string): Option<string> => ({
   flag,
@@ -42,7 +42,7 @@ export default defineCommand({
   },
   options: { ...saved, json: { flag: 'json', kind: toggle, help: 'With list: print one JSON object' } },
   async run({ action, name, json }, { flags }) {
-    const { runContext } = await import('../context/run-context.js')
+    const { runContext } = await import('../actions/context/run-context.js')
     const values = Object.values<Option>(saved).map(({ flag }) => [flag, (flags as Context)[flag]] as const)
     const given = Object.fromEntries(values.filter(([, value]) => (value ?? false) !== false)) as Context
     await runContext({ action, name, json, given })

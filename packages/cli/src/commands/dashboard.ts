@@ -1,9 +1,9 @@
 import { visibleText } from '@jwp/protocol'
 import { text, toggle } from '@jwp/protocol/options'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { print, printJson } from '../terminal/print.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 export default operatorCommand({
   summary: 'Print a login URL for the live dashboard.',
@@ -53,7 +53,7 @@ export default operatorCommand({
     const address = `${base}/tree#code=${visibleText(String(code))}`
     if (json) printJson({ address })
     else print(address)
-    const { openBrowser } = await import('../dashboard/open-browser.js')
+    const { openBrowser } = await import('../actions/dashboard/open-browser.js')
     if (open && !(await openBrowser(address)))
       throw CliFailure.failed('cannot open a browser', 'open the address above within 30 seconds')
   },

@@ -1,5 +1,5 @@
 import { count, toggle } from '@jwp/protocol/options'
-import { defineCommand } from '../flags/define-command.js'
+import { defineCommand } from '../shared/flags/define-command.js'
 
 export default defineCommand({
   summary: 'Watch a six-server cluster heal as three servers are killed.',
@@ -26,7 +26,7 @@ export default defineCommand({
     json: { flag: 'json', kind: toggle, help: 'Print only the final result, as JSON' },
   },
   async run(settings) {
-    const { runDemo } = await import('../demo/run-demo.js')
+    const { runDemo } = await import('../actions/demo/run-demo.js')
     await runDemo(settings)
   },
 })

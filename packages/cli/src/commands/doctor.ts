@@ -1,9 +1,9 @@
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { namedServer } from '../options/named-server.js'
-import { doctorOptions } from '../options/tree-options.js'
-import { operatorTlsOptions, readCredentials } from '../options/operator-options.js'
-import { flagsFrom } from '../flags/flags-from.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { namedServer } from '../shared/options/named-server.js'
+import { doctorOptions } from '../actions/tree/tree-options.js'
+import { operatorTlsOptions, readCredentials } from '../shared/access/operator-options.js'
+import { flagsFrom } from '../shared/flags/flags-from.js'
 
 export default defineCommand({
   summary: 'Diagnose a cluster and suggest fixes.',
@@ -21,7 +21,7 @@ export default defineCommand({
   flags: flagsFrom(operatorTlsOptions),
   context: 'operator',
   async run(settings, { flags }) {
-    const { runDoctor } = await import('../doctor/run-doctor.js')
+    const { runDoctor } = await import('../actions/doctor/run-doctor.js')
     await runDoctor({
       ...settings,
       ...(await readCredentials(doctorOptions, flags)),

@@ -1,10 +1,10 @@
 import { downgradeFolder } from '@jwp/server/internal'
 import { dataOptions } from '@jwp/server/options'
-import { withProgress } from '../backup/with-progress.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { defineCommand } from '../flags/define-command.js'
-import { print } from '../terminal/print.js'
-import { grouped } from '../terminal/readable-numbers.js'
+import { withProgress } from '../actions/backup/with-progress.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { print } from '../shared/terminal/print.js'
+import { grouped } from '../shared/terminal/readable-numbers.js'
 
 export default defineCommand({
   summary: "Convert a stopped server's data directory for an older release.",

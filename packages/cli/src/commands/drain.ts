@@ -1,9 +1,9 @@
 import { duration, toggle } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { namesServer } from '../options/named-server.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { namesServer } from '../shared/options/named-server.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 export default operatorCommand({
   summary: 'Move clients and children off a server before stopping it.',
@@ -42,7 +42,7 @@ export default operatorCommand({
     json: { flag: 'json', kind: toggle, help: 'Print each change as a line of JSON' },
   },
   async run(settings) {
-    const { runDrain } = await import('../drain/run-drain.js')
+    const { runDrain } = await import('../actions/drain/run-drain.js')
     if (!namesServer(settings.server, settings))
       throw CliFailure.usage('name the server to drain', 'jwp drain beta')
     await runDrain(settings)

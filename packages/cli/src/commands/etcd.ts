@@ -1,6 +1,6 @@
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
 
 export default defineCommand({
   summary: 'Prepare the start of an etcd member that "jwp init" has configured.',
@@ -14,7 +14,7 @@ export default defineCommand({
   },
   async run({ action, file }) {
     if (action !== 'prepare') throw CliFailure.usage('expected "prepare"', 'jwp etcd prepare etcd.yaml')
-    const { prepareMember } = await import('../etcd/prepare-member.js')
+    const { prepareMember } = await import('../actions/etcd/prepare-member.js')
     await prepareMember(file)
   },
 })

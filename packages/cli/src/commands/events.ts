@@ -1,7 +1,7 @@
 import { count, toggle } from '@jwp/protocol/options'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 export default operatorCommand({
   summary: 'Show cluster events: joins, failures, failovers and logins.',
@@ -34,7 +34,7 @@ export default operatorCommand({
     json: { flag: 'json', kind: toggle, help: 'Print JSON lines even on a terminal' },
   },
   async run(settings) {
-    const { runEvents } = await import('../events/run-events.js')
+    const { runEvents } = await import('../actions/events/run-events.js')
     await runEvents(settings)
   },
 })

@@ -1,9 +1,9 @@
 import { whyNoTopic } from '@jwp/protocol'
 import { toggle } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, portOption } from '../options/login-options.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { loginOptions, portOption } from '../shared/options/login-options.js'
 
 export default defineCommand({
   summary: "Print a topic's retained message and exit.",
@@ -25,8 +25,8 @@ export default defineCommand({
     const whyNot = whyNoTopic(topic)
     if (whyNot !== undefined)
       throw CliFailure.usage(`invalid topic ${JSON.stringify(topic)}: ${whyNot}`, 'jwp get lamp/kitchen')
-    const { loginFromFlags } = await import('../client/login-from-flags.js')
-    const { runGet } = await import('../client/run-get.js')
+    const { loginFromFlags } = await import('../actions/client/login-from-flags.js')
+    const { runGet } = await import('../actions/client/run-get.js')
     await runGet(loginFromFlags(login, flags), topic, json)
   },
 })

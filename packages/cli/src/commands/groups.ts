@@ -1,12 +1,12 @@
 import { whyNoGroupName, type GroupReport } from '@jwp/protocol'
 import { toggle } from '@jwp/protocol/options'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { isConfirmed } from '../terminal/confirm.js'
-import { print, printJson } from '../terminal/print.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { isConfirmed } from '../shared/access/confirm.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 export default operatorCommand({
   summary: 'List consumer groups and their members, retry dead letters, or delete a group.',
@@ -58,7 +58,7 @@ export default operatorCommand({
     if (name !== undefined && groups.length === 0)
       throw CliFailure.failed(`there is no group ${JSON.stringify(name)}`, 'jwp groups')
     if (json) return printJson({ groups })
-    const { drawGroups, drawMembers } = await import('../groups/draw-groups.js')
+    const { drawGroups, drawMembers } = await import('../actions/groups/draw-groups.js')
     print(name === undefined ? drawGroups(groups) : groups.map(drawMembers).join('\n\n'))
   },
 })

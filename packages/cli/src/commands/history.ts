@@ -1,11 +1,11 @@
 import { maxHistoryLimit, whyNoFilter } from '@jwp/protocol'
 import { count, toggle } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { pageBound } from '../options/history-kinds.js'
-import { warnIfLiteral } from '../options/literal-filter.js'
-import { loginOptions, portOption } from '../options/login-options.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { pageBound } from '../shared/options/history-kinds.js'
+import { warnIfLiteral } from '../shared/options/literal-filter.js'
+import { loginOptions, portOption } from '../shared/options/login-options.js'
 
 export default defineCommand({
   summary: 'Print past messages of topics and exit.',
@@ -57,8 +57,8 @@ export default defineCommand({
       throw CliFailure.usage('--before and --after cannot be used together', example)
     if (limit !== undefined && limit > maxHistoryLimit)
       throw CliFailure.usage(`--limit is at most ${maxHistoryLimit}`, `jwp history 'chat/#' --all`)
-    const { loginFromFlags } = await import('../client/login-from-flags.js')
-    const { runHistory } = await import('../client/run-history.js')
+    const { loginFromFlags } = await import('../actions/client/login-from-flags.js')
+    const { runHistory } = await import('../actions/client/run-history.js')
     const broadcasts = filters.length < argv.length
     await runHistory(loginFromFlags(login, flags), { filters, broadcasts, before, after, limit, all, json })
   },

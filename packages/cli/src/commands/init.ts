@@ -1,6 +1,6 @@
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { initOptions } from '../options/init-options.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { initOptions } from '../shared/options/init-options.js'
 
 export default defineCommand({
   summary: 'Write the files of a production cluster.',
@@ -16,7 +16,7 @@ export default defineCommand({
   args: { folder: argument({ required: true, description: 'A new folder, or that of an earlier run' }) },
   options: initOptions,
   async run({ folder, renew, hosts, target, name, proxy, image, namespace }, { flags }) {
-    const { runInit } = await import('../init/run-init.js')
+    const { runInit } = await import('../actions/init/run-init.js')
     const strict = flags.strict as boolean | undefined
     await runInit(folder, { hosts, target, name, proxy, strict, image, namespace }, renew)
   },

@@ -1,11 +1,11 @@
 import { newestLevel } from '@jwp/protocol'
 import { toggle } from '@jwp/protocol/options'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { print, printJson } from '../terminal/print.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 export default operatorCommand({
   summary: "Show or raise the cluster's feature level.",
@@ -24,9 +24,9 @@ export default operatorCommand({
   },
   advice: 'jwp level',
   async run({ level, as, json }, server) {
-    const { raiseLevel, readLevel } = await import('../level/level-requests.js')
+    const { raiseLevel, readLevel } = await import('../actions/level/level-requests.js')
     if (level === undefined) {
-      const { describeLevel } = await import('../level/describe-level.js')
+      const { describeLevel } = await import('../actions/level/describe-level.js')
       const answer = await readLevel(server)
       return json ? printJson(answer) : print(describeLevel(answer))
     }

@@ -1,9 +1,9 @@
 import { count, toggle } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { exitCodes } from '../failure/exit-codes.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { print, printJson } from '../terminal/print.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { exitCodes } from '../shared/failure/exit-codes.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 interface Entry {
   readonly place: number
@@ -63,7 +63,7 @@ export default operatorCommand({
       if (changes.length === 0 && !json) print('the audit log is empty')
       return
     }
-    const { endRequests } = await import('../run/end-request.js')
+    const { endRequests } = await import('../shared/run/end-request.js')
     const requests = endRequests()
     if (from === undefined) {
       const { applied } = await server.ask<Stretch>(`/log?from=${Number.MAX_SAFE_INTEGER}`)

@@ -1,12 +1,12 @@
 import { visibleText } from '@jwp/protocol'
 import type { StrictStatus } from '@jwp/protocol/internal'
 import { toggle } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { namesServer } from '../options/named-server.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { print, printJson } from '../terminal/print.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { namesServer } from '../shared/options/named-server.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 export default operatorCommand({
   summary: 'Make a server the root of a strict cluster that cannot elect one.',
@@ -25,9 +25,9 @@ export default operatorCommand({
     json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
   },
   async run(settings) {
-    const { askAsOperator } = await import('../access/ask-as-operator.js')
-    const { findServer } = await import('../access/find-server.js')
-    const { operatorAnswer } = await import('../access/operator-answer.js')
+    const { askAsOperator } = await import('../shared/access/ask-as-operator.js')
+    const { findServer } = await import('../shared/access/find-server.js')
+    const { operatorAnswer } = await import('../shared/access/operator-answer.js')
     if (!namesServer(settings.server, settings))
       throw CliFailure.usage('name the server to promote', 'jwp tree')
     if (!settings.acceptLoss)

@@ -1,10 +1,10 @@
 import { duration, text as textKind, toggle } from '@jwp/protocol/options'
 import { whyNoTopic } from '@jwp/protocol'
 import { parseCursor, whyNoExpiry } from '@jwp/protocol/internal'
-import { argument } from '../flags/argument.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, portOption } from '../options/login-options.js'
+import { argument } from '../shared/flags/argument.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { loginOptions, portOption } from '../shared/options/login-options.js'
 
 export default defineCommand({
   summary: 'Publish messages to a topic.',
@@ -70,8 +70,8 @@ export default defineCommand({
     const badExpiry = expirySeconds === undefined ? undefined : whyNoExpiry(expirySeconds)
     if (badExpiry !== undefined)
       throw CliFailure.usage(`--expiry ${badExpiry}, not ${expiryMs}ms`, '--expiry 30s')
-    const { loginFromFlags } = await import('../client/login-from-flags.js')
-    const { runPub } = await import('../client/run-pub.js')
+    const { loginFromFlags } = await import('../actions/client/login-from-flags.js')
+    const { runPub } = await import('../actions/client/run-pub.js')
     const text = activity === '-' ? undefined : activity
     await runPub({
       ...loginFromFlags(login, flags),

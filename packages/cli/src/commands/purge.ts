@@ -1,13 +1,13 @@
 import { whyNoRetentionFilter } from '@jwp/protocol'
 import { toggle } from '@jwp/protocol/options'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { warnIfLiteral } from '../options/literal-filter.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { isConfirmed } from '../terminal/confirm.js'
-import { print } from '../terminal/print.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { warnIfLiteral } from '../shared/options/literal-filter.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { isConfirmed } from '../shared/access/confirm.js'
+import { print } from '../shared/terminal/print.js'
 
 export default operatorCommand({
   summary: 'Delete the history and retained messages of topics.',

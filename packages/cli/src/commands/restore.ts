@@ -1,9 +1,9 @@
 import { dataOptions } from '@jwp/server/options'
-import { withProgress } from '../backup/with-progress.js'
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { print } from '../terminal/print.js'
+import { withProgress } from '../actions/backup/with-progress.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { print } from '../shared/terminal/print.js'
 
 export default defineCommand({
   summary: 'Restore a backup into a new data directory.',

@@ -1,14 +1,14 @@
 import { ageText, hasLimit, sizeText, whyNoRetentionFilter } from '@jwp/protocol'
 import { count, toggle } from '@jwp/protocol/options'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { policyAge, policyBytes } from '../options/history-kinds.js'
-import { warnIfLiteral } from '../options/literal-filter.js'
-import { operatorOptions } from '../options/operator-options.js'
-import type { Listing } from '../rules/retention-store.js'
-import { print, printJson } from '../terminal/print.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { policyAge, policyBytes } from '../shared/options/history-kinds.js'
+import { warnIfLiteral } from '../shared/options/literal-filter.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import type { Listing } from '../actions/rules/retention-store.js'
+import { print, printJson } from '../shared/terminal/print.js'
 
 export default operatorCommand({
   summary: 'Manage retention policies: how much history topics keep.',
@@ -53,8 +53,8 @@ export default operatorCommand({
     if (action !== 'set' && hasLimit(limits)) throw wrong(`"${action}" takes no limits`)
     if (dryRun && action !== 'apply') throw wrong('only "apply" takes --dry-run')
     if (action === 'export' || action === 'apply') {
-      const { retentionStore } = await import('../rules/retention-store.js')
-      const { runFileAction } = await import('../rules/run-file-action.js')
+      const { retentionStore } = await import('../actions/rules/retention-store.js')
+      const { runFileAction } = await import('../actions/rules/run-file-action.js')
       return runFileAction(server, retentionStore(server, operatorName(as)), {
         action,
         path: filter,
@@ -84,7 +84,7 @@ export default operatorCommand({
 })
 
 async function tableOf({ policies, default: fallback }: Listing): Promise<string> {
-  const { textColumns } = await import('../terminal/text-columns.js')
+  const { textColumns } = await import('../shared/terminal/text-columns.js')
   const shown = (limit: number | null, text: (limit: number) => string): string =>
     limit === null ? '-' : text(limit)
   const rows = [...policies, { ...fallback, filter: '(default)' }].map(

@@ -1,5 +1,5 @@
-import { defineCommand } from '../flags/define-command.js'
-import { serverFlags } from '../flags/server-flags.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { serverFlags } from '../shared/flags/server-flags.js'
 
 export default defineCommand({
   summary: 'Start a server, in a new cluster or joining an existing one.',
@@ -20,8 +20,8 @@ export default defineCommand({
   },
   flags: serverFlags,
   async run(_settings, { flags, command }) {
-    const { loadConfiguration } = await import('../config/configuration.js')
-    const { runServer } = await import('../server/run-server.js')
+    const { loadConfiguration } = await import('../shared/config/configuration.js')
+    const { runServer } = await import('../actions/server/run-server.js')
     await runServer(await loadConfiguration('server', flags), command.argv)
   },
 })

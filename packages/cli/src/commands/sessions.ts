@@ -1,13 +1,13 @@
 import { text, toggle } from '@jwp/protocol/options'
 import type { ServerCore } from '@jwp/server/core'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { isConfirmed } from '../terminal/confirm.js'
-import { print, printJson } from '../terminal/print.js'
-import { counted } from '../terminal/readable-numbers.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { isConfirmed } from '../shared/access/confirm.js'
+import { print, printJson } from '../shared/terminal/print.js'
+import { counted } from '../shared/terminal/readable-numbers.js'
 
 type Reports = ReturnType<ServerCore['mqttSessions']>
 
@@ -55,7 +55,7 @@ export default operatorCommand({
       )
     if (action !== 'delete') {
       if (json) return printJson({ sessions, more })
-      const { drawSessions } = await import('../usage/draw-usage.js')
+      const { drawSessions } = await import('../actions/usage/draw-usage.js')
       return print(drawSessions(sessions, more))
     }
     if (clientId !== undefined && new Set(sessions.map(({ username }) => username)).size > 1)

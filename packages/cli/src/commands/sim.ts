@@ -1,6 +1,6 @@
 import { choice, count, toggle } from '@jwp/protocol/options'
 import type { FaultMix } from '@jwp/simulator'
-import { defineCommand } from '../flags/define-command.js'
+import { defineCommand } from '../shared/flags/define-command.js'
 
 const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   none: '',
@@ -79,10 +79,10 @@ export default defineCommand({
   },
   async run({ first, seed, seeds, open, ...settings }) {
     if (open && seed !== undefined) {
-      const { showSeed } = await import('../sim/show-seed.js')
+      const { showSeed } = await import('../actions/sim/show-seed.js')
       return showSeed(seed, settings.faults)
     }
-    const { runSim } = await import('../sim/run-sim.js')
+    const { runSim } = await import('../actions/sim/run-sim.js')
     await runSim({ ...settings, firstSeed: seed ?? first, seeds: seed === undefined ? seeds : 1 })
   },
 })

@@ -1,10 +1,10 @@
 import { count, text, toggle } from '@jwp/protocol/options'
 import { whyNoFilter, whyNoGroupName } from '@jwp/protocol'
-import { argument } from '../flags/argument.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, portOption } from '../options/login-options.js'
-import { moment } from '../options/moment-kind.js'
+import { argument } from '../shared/flags/argument.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { loginOptions, portOption } from '../shared/options/login-options.js'
+import { moment } from '../shared/options/moment-kind.js'
 
 export default defineCommand({
   summary: 'Subscribe to topics and print their messages.',
@@ -89,9 +89,9 @@ export default defineCommand({
         throw CliFailure.usage(`--group: ${whyNot}`, `jwp sub 'jobs/#' --group mailer`)
     }
     const from = last !== undefined ? { last } : time !== undefined ? { time } : undefined
-    if (forget) (await import('../context/active-context.js')).announceContext()
-    const { loginFromFlags } = await import('../client/login-from-flags.js')
-    const { runSub } = await import('../client/run-sub.js')
+    if (forget) (await import('../shared/context/active-context.js')).announceContext()
+    const { loginFromFlags } = await import('../actions/client/login-from-flags.js')
+    const { runSub } = await import('../actions/client/run-sub.js')
     await runSub({
       ...loginFromFlags(login, flags),
       filters,

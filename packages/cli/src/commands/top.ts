@@ -1,6 +1,6 @@
 import { count, duration, toggle } from '@jwp/protocol/options'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 export default operatorCommand({
   summary: 'Monitor message rates, slow subscribers and log retention.',
@@ -31,7 +31,7 @@ export default operatorCommand({
     json: { flag: 'json', kind: toggle, help: 'Print each sample as a line of JSON' },
   },
   async run(settings) {
-    const { runTop } = await import('../top/run-top.js')
+    const { runTop } = await import('../actions/top/run-top.js')
     await runTop(settings)
   },
 })

@@ -1,10 +1,10 @@
 import { topicSorts, type TopicReport } from '@jwp/protocol/internal'
 import { choice } from '@jwp/protocol/options'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { listOptions } from '../options/list-options.js'
-import { warnIfLiteral } from '../options/literal-filter.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { listOptions } from '../shared/options/list-options.js'
+import { warnIfLiteral } from '../shared/options/literal-filter.js'
 
 export default operatorCommand({
   summary: 'List topics with their messages, retained values and subscribers.',
@@ -29,8 +29,8 @@ export default operatorCommand({
   async run({ filter, sort, ...settings }, server) {
     if (filter === '') throw CliFailure.usage('the filter is empty', "jwp topics 'sensors/#'")
     if (filter !== undefined) warnIfLiteral(filter)
-    const { printList } = await import('../lists/print-list.js')
-    const { drawTopics } = await import('../topics/draw-topics.js')
+    const { printList } = await import('../shared/lists/print-list.js')
+    const { drawTopics } = await import('../actions/topics/draw-topics.js')
     await printList(
       server,
       {

@@ -1,9 +1,9 @@
 import { count, toggle } from '@jwp/protocol/options'
 import { whyNoRuleFilter } from '@jwp/protocol'
-import { argument } from '../flags/argument.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { argument } from '../shared/flags/argument.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 export default operatorCommand({
   summary: 'Trace messages through the cluster with per-hop timings.',
@@ -44,7 +44,7 @@ export default operatorCommand({
         `invalid filter ${JSON.stringify(settings.filter)}: ${whyNot}`,
         `jwp trace 'team/#'`,
       )
-    const { runTrace } = await import('../trace/run-trace.js')
+    const { runTrace } = await import('../actions/trace/run-trace.js')
     await runTrace(settings)
   },
 })

@@ -1,9 +1,9 @@
-import { argument } from '../flags/argument.js'
-import { defineCommand } from '../flags/define-command.js'
-import { namedServer } from '../options/named-server.js'
-import { treeOptions } from '../options/tree-options.js'
-import { operatorTlsOptions, readCredentials } from '../options/operator-options.js'
-import { flagsFrom } from '../flags/flags-from.js'
+import { argument } from '../shared/flags/argument.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { namedServer } from '../shared/options/named-server.js'
+import { treeOptions } from '../actions/tree/tree-options.js'
+import { operatorTlsOptions, readCredentials } from '../shared/access/operator-options.js'
+import { flagsFrom } from '../shared/flags/flags-from.js'
 
 export default defineCommand({
   summary: "Show the cluster topology and each server's status.",
@@ -23,7 +23,7 @@ export default defineCommand({
   flags: flagsFrom(operatorTlsOptions),
   context: 'operator',
   async run(settings, { flags }) {
-    const { runTree } = await import('../tree/run-tree.js')
+    const { runTree } = await import('../actions/tree/run-tree.js')
     await runTree({
       ...settings,
       ...(await readCredentials(treeOptions, flags)),

@@ -1,6 +1,6 @@
-import { defineCommand } from '../flags/define-command.js'
-import { sharedServerFlags } from '../flags/server-flags.js'
-import { upOptions } from '../options/up-options.js'
+import { defineCommand } from '../shared/flags/define-command.js'
+import { sharedServerFlags } from '../shared/flags/server-flags.js'
+import { upOptions } from '../shared/options/up-options.js'
 
 export default defineCommand({
   summary: 'Start a local cluster: a clock and a tree of servers.',
@@ -18,8 +18,8 @@ export default defineCommand({
   options: upOptions,
   flags: sharedServerFlags,
   async run(settings, { flags, command }) {
-    const { upSettingsOf } = await import('../up/up-settings.js')
-    const { runUp } = await import('../up/run-up.js')
+    const { upSettingsOf } = await import('../actions/up/up-settings.js')
+    const { runUp } = await import('../actions/up/run-up.js')
     await runUp(upSettingsOf(settings, flags, command.argv))
   },
 })

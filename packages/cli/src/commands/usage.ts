@@ -1,13 +1,13 @@
 import { toggle } from '@jwp/protocol/options'
 import type { ServerCore } from '@jwp/server/core'
-import { operatorName } from '../access/operator-name.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
-import { isConfirmed } from '../terminal/confirm.js'
-import { print, printJson } from '../terminal/print.js'
-import { counted } from '../terminal/readable-numbers.js'
+import { operatorName } from '../shared/access/operator-name.js'
+import { CliFailure } from '../shared/failure/cli-failure.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
+import { isConfirmed } from '../shared/access/confirm.js'
+import { print, printJson } from '../shared/terminal/print.js'
+import { counted } from '../shared/terminal/readable-numbers.js'
 
 /**
  * The kinds of data that `jwp usage clear` removes, in order. MQTT sessions come first, because they can keep a
@@ -51,10 +51,10 @@ export default operatorCommand({
     if (action !== 'clear') {
       const query = user === undefined ? '' : `?user=${encodeURIComponent(user)}`
       const answer = await server.ask<{ quotas: ReturnType<ServerCore['usage']> }>(`/usage${query}`)
-      const { withClusterRefusals } = await import('../usage/cluster-refusals.js')
+      const { withClusterRefusals } = await import('../actions/usage/cluster-refusals.js')
       const quotas = await withClusterRefusals(answer.quotas, place)
       if (json) return printJson({ quotas })
-      const { drawUsage } = await import('../usage/draw-usage.js')
+      const { drawUsage } = await import('../actions/usage/draw-usage.js')
       return print(drawUsage(quotas, user !== undefined))
     }
     const kinds = kind === undefined ? Object.keys(nouns) : [kind]

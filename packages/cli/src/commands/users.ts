@@ -1,7 +1,7 @@
 import { secretText, text, toggle } from '@jwp/protocol/options'
-import { argument } from '../flags/argument.js'
-import { operatorCommand } from '../flags/operator-command.js'
-import { operatorOptions } from '../options/operator-options.js'
+import { argument } from '../shared/flags/argument.js'
+import { operatorCommand } from '../shared/access/operator-command.js'
+import { operatorOptions } from '../shared/access/operator-options.js'
 
 export default operatorCommand({
   summary: 'List online users; add, kick, ban or delete them; reset passwords.',
@@ -57,7 +57,7 @@ export default operatorCommand({
   advice: 'jwp users list --all',
   shortest: 'jwp users list',
   async run(settings, server) {
-    const { runUsers } = await import('../users/run-users.js')
+    const { runUsers } = await import('../actions/users/run-users.js')
     await runUsers({ ...settings, server })
   },
 })

@@ -1,7 +1,7 @@
 /** The options of all commands as Markdown, for docs/reference/cli.md. */
 import { defaultInWords, flagName, helpInWords, rangeInWords, type Option } from '@jwp/protocol/options'
 import { COMMANDS } from '#dist/command-table.js'
-import { optionOf } from '#dist/flags/flags-from.js'
+import { optionOf } from '#dist/shared/flags/flags-from.js'
 
 /** The commands with the most options come first; the others follow in the order of `jwp --help`. */
 const commands = [...new Set(['server', 'clock', 'up', ...Object.keys(COMMANDS)])].filter(

@@ -8,8 +8,8 @@
 import { nodeAlarmClock, steadyUnixMs } from '@jwp/lines'
 import { MachineDriver, type Machine } from '@jwp/protocol'
 import { ServerCore, type ServerEffect, type ServerInput, type ServerOptions } from '@jwp/server/core'
-import { nodePlatform } from './platform.js'
-import { TurnMeter } from './turn-meter.js'
+import { nodePlatform } from './common/platform.js'
+import { TurnMeter } from './metrics/turn-meter.js'
 
 /** If the wall clock and the monotonic clock have moved apart by this much, in milliseconds, the core is told. */
 const worthReportingMs = 1_000

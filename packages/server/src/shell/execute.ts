@@ -1,17 +1,17 @@
 /** Dispatches each effect of the core to the shell component that executes it. */
 import type { ServerEffect, ServerEffectOf } from '@jwp/server/core'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
-import type { ClientShell } from './client-shell.js'
-import type { TimestampConnection } from './timestamp-connection.js'
+import type { ClientShell } from './clients/client-shell.js'
+import type { TimestampConnection } from './links/timestamp-connection.js'
 import type { DataStores } from './disk/data-stores.js'
 import type { ServerStarter } from './growth/server-starter.js'
-import type { LinkShell } from './link-shell.js'
+import type { LinkShell } from './links/link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
 import type { TraceRoute } from './operator/trace-route.js'
 import type { MqttClients } from './protocols/mqtt/mqtt-clients.js'
-import type { RecordConnections } from './record-connection.js'
-import type { RefusalLog } from './refusal-log.js'
-import type { SecretHashing } from './secret-hashing.js'
+import type { RecordConnections } from './links/record-connection.js'
+import type { RefusalLog } from './logging/refusal-log.js'
+import type { SecretHashing } from './passwords/secret-hashing.js'
 
 /** The shell components that execute effects. */
 export interface EffectHandlers {

@@ -4,7 +4,7 @@
  */
 export { NoBackup, type AboutBackup } from './backup/backup-file.js'
 export { checkBackup, restoreBackup, type BackupContents } from './backup/restore.js'
-export type { ServerLogSettings } from './server-log.js'
+export type { ServerLogSettings } from './logging/server-log.js'
 export {
   CannotStart,
   type AutoscaleOptions,
@@ -12,17 +12,17 @@ export {
   type RemoteServer,
   type Renewal,
   type ServerProcessOptions,
-} from './server-process-options.js'
+} from './options/server-process-options.js'
 export { startServer, type RunningServer, type StopReason } from './start-server.js'
 
 // The exports below are meant for JWP's own packages, but remain public for backward compatibility. Add new internal
 // exports to an `/internal` entry point.
-export { findSecret, listLocalServers, type LocalServer } from './keyring.js'
-export { readPrivateJson, removeFile, writePrivateJson } from './private-file.js'
-export { describeTrouble } from './disk/disk-trouble.js'
-export { runtimeFolder } from './runtime-folder.js'
+export { findSecret, listLocalServers, type LocalServer } from './runtime-folder/local-servers.js'
+export { readPrivateJson, removeFile, writePrivateJson } from './common/private-file.js'
+export { describeTrouble } from './disk/folder/disk-faults.js'
+export { runtimeFolder } from './runtime-folder/runtime-folder.js'
 export type { OfflinePolicy, Passage, TraceWord } from '@jwp/server/core'
-export { checkPort } from './listen.js'
+export { checkPort } from './port/listen.js'
 export type { DrainAnswer, LevelAnswer, ListedServer, LoadAnswer } from './operator/cluster-routes.js'
 export { NoStatus } from './watch/no-status.js'
 export {

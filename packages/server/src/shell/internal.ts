@@ -1,15 +1,15 @@
 /** For JWP's own packages. These names may change in any release. */
 import { checkAccounts } from './accounts/open-accounts.js'
-import { checkOptions } from './check-options.js'
-import { dialIdentityOf } from './dial-identity.js'
+import { checkOptions } from './options/check-options.js'
+import { dialIdentityOf } from './links/dial-identity.js'
 import type { Downgraded } from './disk/history/format-1/downgrade.js'
-import { rangesFrom } from './listen.js'
-import { ServerCertificates } from './server-certificates.js'
-import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
+import { rangesFrom } from './port/listen.js'
+import { ServerCertificates } from './port/server-certificates.js'
+import { CannotStart, type ServerProcessOptions } from './options/server-process-options.js'
 
 export type { ServersAnswer } from './operator/cluster-routes.js'
 export { serverVersions } from './operator/server-versions.js'
-export { writePrivateJson } from './private-file.js'
+export { writePrivateJson } from './common/private-file.js'
 
 /**
  * Runs the start-up checks that need neither a port nor the data folder.

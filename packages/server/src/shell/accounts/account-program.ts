@@ -6,7 +6,7 @@
 import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { LineSplitter } from '@jwp/lines'
-import { signalGroup } from '../signal-group.js'
+import { signalGroup } from '../common/signal-group.js'
 import { maxResponseBytes, type AccountSource } from './account-source.js'
 
 type Check = Parameters<AccountSource['ask']>[2]

@@ -1,5 +1,5 @@
 /** Authenticates through a web service (`--auth-url`): POSTs the request, and expects the answer with status 200. */
-import { readBody } from '../read-body.js'
+import { readBody } from '../common/read-body.js'
 import { maxResponseBytes, type AccountSource } from './account-source.js'
 
 export class AccountService implements AccountSource {

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
 import type { ServerInputOf } from '@jwp/server/core'
-import { CannotStart, type ServerProcessOptions } from '../server-process-options.js'
+import { CannotStart, type ServerProcessOptions } from '../options/server-process-options.js'
 
 /** Loads the client CAs, or returns undefined if client certificates are not accepted. @throws CannotStart */
 export function openClientCa({

@@ -2,7 +2,7 @@
 import { settingsFrom } from '@jwp/protocol/options'
 import type { ServerInput } from '@jwp/server/core'
 import { serverOptions } from '@jwp/server/options'
-import { CannotStart, type ServerProcessOptions } from '../server-process-options.js'
+import { CannotStart, type ServerProcessOptions } from '../options/server-process-options.js'
 import { AccountProgram } from './account-program.js'
 import { AccountService } from './account-service.js'
 import { ExternalAccounts } from './external-accounts.js'

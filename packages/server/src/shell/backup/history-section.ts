@@ -11,9 +11,9 @@ import {
   type HistoryPart,
   type ImportedChunk,
 } from '@jwp/server/core/internal'
-import { crc32 } from '../disk/checksum.js'
+import { crc32 } from '../disk/records/checksum.js'
 import { openFolder } from '../disk/history/folders.js'
-import { historyFolder } from '../disk/set-aside.js'
+import { historyFolder } from '../disk/folder/set-aside.js'
 
 /** Older releases also include the chunks that were damaged, with the checksums that they should have. */
 export type BackupPart = Omit<HistoryPart, 'add'> & {

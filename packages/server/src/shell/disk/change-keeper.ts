@@ -4,11 +4,11 @@
  * reaches the tables.
  */
 import type { StoreChange } from '@jwp/server/core'
-import type { ChangeGroup } from './change-bytes.js'
-import type { ChangeWriter } from './change-writer.js'
+import type { ChangeGroup } from './journal/change-bytes.js'
+import type { ChangeWriter } from './tables/change-writer.js'
 import { CheckpointPace } from './checkpoint-pace.js'
-import type { Eraser } from './eraser.js'
-import type { Journal } from './journal.js'
+import type { Eraser } from './erasure/eraser.js'
+import type { Journal } from './journal/journal.js'
 
 /** Limits the changes between checkpoints. Each takes up to a kilobyte of memory besides its entries. */
 const maxChanges = 8_192

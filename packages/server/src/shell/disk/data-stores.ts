@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs'
 import type { ServerInput, ServerOptions } from '@jwp/server/core'
 import type { FileWrite } from '@jwp/server/core/internal'
-import { CannotStart } from '../server-process-options.js'
+import { CannotStart } from '../options/server-process-options.js'
 import { DiskStore, type DiskStoreOptions } from './disk-store.js'
-import { describeTrouble } from './disk-trouble.js'
+import { describeTrouble } from './folder/disk-faults.js'
 import { openHistory, reclaimHistory, type OpenHistory } from './history/open-history.js'
 
 const measureEveryMs = 1_000

@@ -6,18 +6,18 @@ import type { Address, LogIndex } from '@jwp/protocol'
 import { bytesOf, count } from '@jwp/protocol'
 import { uniformRuns } from '@jwp/protocol/internal'
 import type { LogStore, ServerInput, StoreChange, StoredBlock, StoredState } from '@jwp/server/core'
-import { CannotStart } from '../server-process-options.js'
+import { CannotStart } from '../options/server-process-options.js'
 import { ChangeKeeper } from './change-keeper.js'
-import { ChangeWriter } from './change-writer.js'
-import { cannotUse } from './damaged-folder.js'
-import { DataFolder, whyNoGrowth } from './data-folder.js'
-import type { DiskLogStore } from './disk-log-store.js'
-import { describeTrouble } from './disk-trouble.js'
-import { Eraser } from './eraser.js'
-import { Journal, makeJournal, readJournal } from './journal.js'
-import { checkFile } from './lmdb-file.js'
-import { fact, identify, readContents, type FolderContents } from './read-state.js'
-import { DamagedData, encodeRecord, isDamage } from './record.js'
+import { ChangeWriter } from './tables/change-writer.js'
+import { cannotUse } from './folder/damaged-folder.js'
+import { DataFolder, whyNoGrowth } from './folder/data-folder.js'
+import type { DiskLogStore } from './tables/disk-log-store.js'
+import { describeTrouble } from './folder/disk-faults.js'
+import { Eraser } from './erasure/eraser.js'
+import { Journal, makeJournal, readJournal } from './journal/journal.js'
+import { checkFile } from './lmdb/lmdb-file.js'
+import { fact, identify, readContents, type FolderContents } from './tables/read-state.js'
+import { DamagedData, encodeRecord, isDamage } from './records/record.js'
 import {
   firstFormat,
   isReadable,
@@ -25,7 +25,7 @@ import {
   openTables,
   type Tables,
   type TablesOptions,
-} from './tables.js'
+} from './tables/tables.js'
 
 /** The approximate limit on message bytes in one write. */
 const groupBytes = 4_194_304

@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path'
 import type { Database } from 'lmdb'
-import { checkPages } from './check-pages.js'
-import { endCheck } from './check-process.js'
-import { openEnvironment } from './environment.js'
-import { LmdbPages } from './lmdb-pages.js'
-import { probeWrite } from './probe-write.js'
-import { isDamage } from './record.js'
+import { checkPages } from './lmdb/check-pages.js'
+import { endCheck } from './lmdb/check-process.js'
+import { openEnvironment } from './lmdb/environment.js'
+import { LmdbPages } from './lmdb/lmdb-pages.js'
+import { probeWrite } from './lmdb/probe-write.js'
+import { isDamage } from './records/record.js'
 
 try {
   const root = await openEnvironment(process.argv[2]!, { sync: false })

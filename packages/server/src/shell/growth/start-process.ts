@@ -6,8 +6,8 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { join } from 'node:path'
-import { runtimeFolder } from '../runtime-folder.js'
-import { signalGroup } from '../signal-group.js'
+import { runtimeFolder } from '../runtime-folder/runtime-folder.js'
+import { signalGroup } from '../common/signal-group.js'
 
 export interface ProcessSpec {
   readonly file: string

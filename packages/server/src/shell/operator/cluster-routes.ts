@@ -2,7 +2,7 @@
 import { hasOrigin, steadyUnixMs } from '@jwp/lines'
 import { newestLevel, type ServerStatus } from '@jwp/protocol'
 import type { DrainProgress, LoadReport, ServerFigures } from '@jwp/server/core'
-import { withoutSecrets } from '../http-routes.js'
+import { withoutSecrets } from '../port/http-routes.js'
 import type { SilentServer } from '../watch/network-view.js'
 import { oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'

@@ -1,8 +1,8 @@
 /** The events of this server and its clients, for operators: keeps the recent ones, and streams new ones. */
 import { randomBytes } from 'node:crypto'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
-import { isAboutClient } from '../client-event-limit.js'
-import { describeEvent } from '../describe-event.js'
+import { isAboutClient } from '../logging/client-event-limit.js'
+import { describeEvent } from '../logging/describe-event.js'
 
 /** The number of events kept per category, at about 200 bytes each. */
 const maxKept = 1_000

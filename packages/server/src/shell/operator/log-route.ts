@@ -1,7 +1,7 @@
 /** `jwp log`: a range of this server's retained log, or the audit trail. Secrets and their hashes are left out. */
 import { LogRun, unixMsOfTimestamp, type AuditRow, type LogIndex } from '@jwp/protocol'
 import { entryWords } from '@jwp/server/core'
-import { nodePlatform } from '../platform.js'
+import { nodePlatform } from '../common/platform.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
 import type { OperatorAnswer } from './operator-requests.js'
 

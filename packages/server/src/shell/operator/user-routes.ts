@@ -1,6 +1,6 @@
 /** Operator routes for accounts and their permissions. */
 import type { ServerInputOf } from '@jwp/server/core'
-import { withoutSecrets } from '../http-routes.js'
+import { withoutSecrets } from '../port/http-routes.js'
 import { accessRoute } from './access-route.js'
 import { lineIn, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'

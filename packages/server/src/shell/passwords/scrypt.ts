@@ -1,7 +1,7 @@
 /** The stored form of a chosen password: scrypt with Node's defaults (N = 16,384, r = 8, p = 1), on libuv's thread pool. */
 import { pbkdf2Sync, scrypt, timingSafeEqual } from 'node:crypto'
 import { fastVerifierOf, isFastSalt } from '../../core/broker/accounts/fast-hash.js'
-import { nodePlatform } from '../platform.js'
+import { nodePlatform } from '../common/platform.js'
 
 const verifierBytes = 32
 const releasedTicketBytes = 1_024

@@ -1,7 +1,7 @@
 /** Relays the live page's operator requests from the local page, which is not a server, to one that is. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { failRequest } from '@jwp/transport'
-import { readBody } from '../read-body.js'
+import { readBody } from '../common/read-body.js'
 
 /**
  * Sends a request to a running server with that server's operator token, and resolves with its JSON answer.

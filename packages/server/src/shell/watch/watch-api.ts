@@ -7,8 +7,8 @@ import { visibleJson } from '@jwp/protocol'
 import { bearerOf, failRequest, liveStreamHeaders, whyNoAccess, type HttpAccessOptions } from '@jwp/transport'
 import type { Passes } from './passes.js'
 import type { TreeWatch } from './tree-watch.js'
-import type { OpenFeeds } from '../open-feeds.js'
-import { readBody } from '../read-body.js'
+import type { OpenFeeds } from '../common/open-feeds.js'
+import { readBody } from '../common/read-body.js'
 
 /** A page with this many unread bytes gets nothing until it catches up: the next change is then the whole tree. */
 const maxUnreadBytes = 262_144

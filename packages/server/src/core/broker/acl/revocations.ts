@@ -1,4 +1,4 @@
-/** Finds the changes to reading rights that a merge has undone (`replication/log/revocations-first.ts`). */
+/** Finds the changes to reading rights that a merge has undone (`replication/merging/revocations-first.ts`). */
 import {
   accessBodyShape,
   accessKeyOf,

@@ -2,7 +2,7 @@
  * Keeps jobs that the rejoining side of a partition has finished from running again after the merge.
  *
  * A merge undoes that side's leases and acknowledgements, and logs its messages again. So the side first logs which jobs
- * it has finished (`replication/log/revocations-first.ts`), and the root and the members' servers skip them. This is not
+ * it has finished (`replication/merging/revocations-first.ts`), and the root and the members' servers skip them. This is not
  * part of the replicated table: a server that lacks it, such as one of an earlier release, only repeats jobs.
  */
 import type { EntryRun, LogIndex, LogRun, PendingEntry, PublisherId } from '@jwp/protocol'

@@ -1,6 +1,6 @@
 /**
  * Keeps a merge from undoing purges, bans and deletions. The rejoining side's messages get new timestamps when they are
- * logged again, so they are judged by their old ones before they are resent (`replication/log/revocations-first.ts`).
+ * logged again, so they are judged by their old ones before they are resent (`replication/merging/revocations-first.ts`).
  */
 import { metaOf, type EntryRun, type LogIndex, type PendingEntry, type Timestamp } from '@jwp/protocol'
 import { isMemberTopic, isSystemTopic } from '@jwp/protocol/internal'

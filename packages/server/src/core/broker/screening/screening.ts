@@ -1,6 +1,6 @@
 /**
  * Checks this server's data against the accounts and ACLs of a cluster that it joins with an unrelated log
- * (`replication/log/quarantine.ts`). Its clients logged in without those accounts, so their sessions end at once. Their
+ * (`replication/merging/quarantine.ts`). Its clients logged in without those accounts, so their sessions end at once. Their
  * connections stay open until they can be told what was rejected.
  */
 import {

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { FileChange } from '@jwp/server/core/internal'
 import { flushFolder } from '@jwp/transport/internal'
-import { historyFolder, moveAside } from '../set-aside.js'
+import { historyFolder, moveAside } from '../folder/set-aside.js'
 import { DiskFiles } from './disk-files.js'
 
 export interface HistoryOptions {

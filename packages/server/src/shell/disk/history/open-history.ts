@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClosedHistory, Manifest, UnusableManifest } from '@jwp/server/core/internal'
 import { lockForProcess } from '@jwp/transport'
-import { measureDisk } from '../disk-space.js'
-import { historyFolder, moveAside } from '../set-aside.js'
+import { measureDisk } from '../folder/disk-space.js'
+import { historyFolder, moveAside } from '../folder/set-aside.js'
 import type { DiskFiles } from './disk-files.js'
 import {
   isConverting,

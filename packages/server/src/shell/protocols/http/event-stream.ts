@@ -12,8 +12,8 @@ import {
   type ServerCore,
 } from '@jwp/server/core'
 import { liveStreamHeaders, type HttpAnswer } from '@jwp/transport'
-import type { ClientConnection } from '../../client-connection.js'
-import { nodePlatform } from '../../platform.js'
+import type { ClientConnection } from '../../clients/client-connection.js'
+import { nodePlatform } from '../../common/platform.js'
 import { HttpClient } from './http-client.js'
 import { badAddress, refusalOf } from './refusals.js'
 import { respond } from './respond.js'

@@ -5,8 +5,8 @@ import type { LinePosition, ServerCommand } from '@jwp/protocol'
 import { sseMessages, type StreamEvent } from '@jwp/server/core'
 import type { MessageBatch } from '../../../core/broker/common/stream-event.js'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
-import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
-import { nodePlatform } from '../../platform.js'
+import type { BrokerCommand, ClientTransport } from '../../clients/client-connection.js'
+import { nodePlatform } from '../../common/platform.js'
 
 export interface HttpClientHandlers {
   onAnswer(answer: ServerCommand): void

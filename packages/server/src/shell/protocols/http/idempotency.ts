@@ -19,7 +19,7 @@ import {
 import type { ServerCore, ServerInput } from '@jwp/server/core'
 import { conflictsTopic } from '../../../core/broker/common/message-codec.js'
 import type { PublishOptions } from '../../../core/protocols/http/publish-query.js'
-import { nodePlatform } from '../../platform.js'
+import { nodePlatform } from '../../common/platform.js'
 import type { Credentials } from './credentials.js'
 
 export interface IdempotencyNeeds {

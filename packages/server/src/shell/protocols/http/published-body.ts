@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { parseUtf8Line, readUtf8ClientLine } from '@jwp/lines'
 import { buildRecord, endingFor, findJsonError } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
-import { nodePlatform } from '../../platform.js'
+import { nodePlatform } from '../../common/platform.js'
 import { httpError } from './refusals.js'
 
 export interface PublishedBody {

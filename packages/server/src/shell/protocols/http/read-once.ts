@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ServerCommand } from '@jwp/protocol'
 import { loginCommand } from '@jwp/server/core'
-import type { BrokerCommand, ClientConnection } from '../../client-connection.js'
+import type { BrokerCommand, ClientConnection } from '../../clients/client-connection.js'
 import type { Credentials } from './credentials.js'
 import { HttpClient, type HttpClientHandlers } from './http-client.js'
 import { refusalOf } from './refusals.js'

@@ -9,10 +9,10 @@ import {
   type ServerFigures,
   type ServerInput,
 } from '@jwp/server/core'
-import type { Sharers } from '../../buffer-watch.js'
-import type { ClientConnection } from '../../client-connection.js'
-import type { ClientShell } from '../../client-shell.js'
-import { nodePlatform } from '../../platform.js'
+import type { Sharers } from '../../clients/buffer-watch.js'
+import type { ClientConnection } from '../../clients/client-connection.js'
+import type { ClientShell } from '../../clients/client-shell.js'
+import { nodePlatform } from '../../common/platform.js'
 import { Decoder } from './decoder.js'
 import { encodePackets, isLarge, type Insert } from './encoder.js'
 import { ReadAhead, ReadAheadBudget } from './read-ahead.js'

@@ -1,7 +1,7 @@
 /** The topic aliases towards one client. The first topics keep theirs: reassigning costs more than it saves. */
 import { mqtt } from '@jwp/server/core'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
-import { heapLimitBytes } from '../../heap-limit.js'
+import { heapLimitBytes } from '../../options/heap-limit.js'
 
 /** The maximum number of topic aliases in each direction. */
 export const topicAliasMaximum = 256

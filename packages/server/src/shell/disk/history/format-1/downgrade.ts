@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClosedHistory } from '@jwp/server/core/internal'
-import { CannotStart } from '../../../server-process-options.js'
+import { CannotStart } from '../../../options/server-process-options.js'
 import { DiskStore } from '../../disk-store.js'
-import { describeTrouble } from '../../disk-trouble.js'
-import { onBehalfOfOwner } from '../../folder-owner.js'
-import { historyFolder } from '../../set-aside.js'
+import { describeTrouble } from '../../folder/disk-faults.js'
+import { onBehalfOfOwner } from '../../folder/folder-owner.js'
+import { historyFolder } from '../../folder/set-aside.js'
 import {
   downgradedFolder,
   draftFolder,

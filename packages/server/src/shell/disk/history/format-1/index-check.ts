@@ -1,8 +1,8 @@
 /** Checks the index for corruption in a child process, since a corrupt page can crash LMDB. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { startCheck } from '../../check-process.js'
-import { DamagedData } from '../../record.js'
+import { startCheck } from '../../lmdb/check-process.js'
+import { DamagedData } from '../../records/record.js'
 
 /** Releases with this format leave these files: while their check runs, and with the reason once it has failed. */
 const damagedFile = 'damaged'

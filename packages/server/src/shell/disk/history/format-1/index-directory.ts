@@ -2,8 +2,8 @@
  * Finds and checks the LMDB page that lists the history index's tables. LMDB does not verify its two meta pages, so a
  * flipped bit there can make it use an outdated list.
  */
-import { LmdbPages, type Meta } from '../../lmdb-pages.js'
-import { DamagedData } from '../../record.js'
+import { LmdbPages, type Meta } from '../../lmdb/lmdb-pages.js'
+import { DamagedData } from '../../records/record.js'
 import { tableNames } from './index-tables.js'
 
 const isTableName = (name: string): boolean => (tableNames as readonly string[]).includes(name)

@@ -1,7 +1,7 @@
 /** The LMDB tables of the history index, with checksummed rows. */
 import type { Database, RootDatabase } from 'lmdb'
-import { openEnvironment, reasonOf, type TablesOptions } from '../../environment.js'
-import { DamagedData } from '../../record.js'
+import { openEnvironment, reasonOf, type TablesOptions } from '../../lmdb/environment.js'
+import { DamagedData } from '../../records/record.js'
 import { nameKey, seal, unseal } from './rows.js'
 
 export const tableNames = [

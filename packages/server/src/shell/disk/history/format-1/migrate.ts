@@ -14,9 +14,9 @@ import {
   type ByteRange,
   type FileChange,
 } from '@jwp/server/core/internal'
-import { CannotStart } from '../../../server-process-options.js'
-import { isDamage } from '../../record.js'
-import { historyFolder, moveAside } from '../../set-aside.js'
+import { CannotStart } from '../../../options/server-process-options.js'
+import { isDamage } from '../../records/record.js'
+import { historyFolder, moveAside } from '../../folder/set-aside.js'
 import {
   erasureOf,
   eraseFolder,

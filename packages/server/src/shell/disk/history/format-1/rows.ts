@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib'
 import type { Epoch } from '@jwp/protocol'
 import type { Chunk } from '@jwp/server/core'
-import { DamagedData } from '../../record.js'
+import { DamagedData } from '../../records/record.js'
 
 export interface Location {
   readonly segment: number

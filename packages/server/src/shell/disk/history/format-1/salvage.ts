@@ -1,7 +1,7 @@
 /** Recovers the readable rows of a corrupt history index. Every row that cannot be derived is stored twice. */
 import { setImmediate } from 'node:timers/promises'
-import type { LmdbPages, Tree } from '../../lmdb-pages.js'
-import { DamagedData } from '../../record.js'
+import type { LmdbPages, Tree } from '../../lmdb/lmdb-pages.js'
+import { DamagedData } from '../../records/record.js'
 import { segmentSizeIn } from './chunk-index.js'
 import {
   sparedTables,

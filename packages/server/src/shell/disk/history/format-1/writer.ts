@@ -1,7 +1,7 @@
 /** Writes a new history folder of format 1. */
 import type { HistoryContents } from '@jwp/server/core'
 import type { Moment } from '@jwp/server/core/internal'
-import { crc32 } from '../../checksum.js'
+import { crc32 } from '../../records/checksum.js'
 import type { DiskFiles } from '../disk-files.js'
 import { segmentName } from '../folders.js'
 import { ChunkIndex, emptySegment, factRow, isFullExtent, segmentRow, topicRow } from './chunk-index.js'

@@ -1,0 +1,95 @@
+/**
+ * Generated passwords that may be in use but have not been printed yet. They are on disk before any server hears of
+ * them, so that an interrupted `jwp users add --from` leaves no account whose password nobody knows.
+ */
+import { randomUUID } from 'node:crypto'
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { CliFailure } from '../../shared/failure/cli-failure.js'
+
+export interface UserPassword {
+  readonly username: string
+  readonly password: string
+}
+
+/** The passwords that one run has generated. */
+export interface PendingPasswords {
+  readonly path: string
+  /** The `host:port` that they were sent to. */
+  readonly server: string
+  readonly users: readonly UserPassword[]
+}
+
+/** Not in the default runtime folder, which a reboot empties. */
+function pendingFolder(): string {
+  const { JWP_RUNTIME_DIR, XDG_STATE_HOME } = process.env
+  return join(
+    JWP_RUNTIME_DIR || join(XDG_STATE_HOME || join(homedir(), '.local', 'state'), 'jwp'),
+    'new-passwords',
+  )
+}
+
+/** @throws CliFailure */
+export function readPending(): PendingPasswords[] {
+  const folder = pendingFolder()
+  let path = folder
+  try {
+    const names = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.json')) : []
+    return names.map((name) => {
+      path = join(folder, name)
+      const { server, users } = JSON.parse(readFileSync(path, 'utf8')) as PendingPasswords
+      return { path, server, users: users.map(({ username, password }) => ({ username, password })) }
+    })
+  } catch (error) {
+    // The message of a syntax error quotes the file.
+    const why = (error as NodeJS.ErrnoException).code ?? 'it is damaged'
+    throw CliFailure.failed(
+      `cannot read the passwords of an interrupted run from ${path}: ${why}`,
+      `move ${path} away`,
+    )
+  }
+}
+
+/** @throws CliFailure */
+export function keepPending(server: string, users: readonly UserPassword[]): PendingPasswords {
+  const folder = pendingFolder()
+  const path = join(folder, `${randomUUID()}.json`)
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 })
+    writeFileSync(`${path}.part`, JSON.stringify({ server, users }), { mode: 0o600, flush: true })
+    renameSync(`${path}.part`, path)
+    syncFolder(folder)
+  } catch (error) {
+    if (existsSync(`${path}.part`)) rmSync(`${path}.part`)
+    throw CliFailure.failed(
+      `cannot keep the generated passwords in ${folder}, so nobody was added: ${(error as Error).message}`,
+      'set XDG_STATE_HOME to a folder that you can write to',
+    )
+  }
+  return { path, server, users }
+}
+
+function syncFolder(folder: string): void {
+  // Windows cannot open a folder.
+  if (process.platform === 'win32') return
+  const file = openSync(folder, 'r')
+  try {
+    fsyncSync(file)
+  } finally {
+    closeSync(file)
+  }
+}
+
+export const dropPending = ({ path }: PendingPasswords): void => rmSync(path, { force: true })
