@@ -118,10 +118,10 @@ test('Windows: jwp up stops its servers gracefully', async (t) => {
     String(await freePort()),
   ]
   const up = cluster.start('up', 0, argv, imitate('Windows'))
-  await eventually('the server is in the keyring', () => cluster.started().length === 1)
+  await eventually('the server is in the runtime folder', () => cluster.started().length === 1)
   up.child.kill('SIGINT')
   t.is(await up.ended, 0)
-  t.deepEqual(cluster.started(), [], 'a killed server would stay in the keyring')
+  t.deepEqual(cluster.started(), [], 'a killed server would stay in the runtime folder')
 })
 
 test('Windows: jwp chaos explains why it cannot run', async (t) => {

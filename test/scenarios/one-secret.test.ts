@@ -4,7 +4,7 @@ import { eventually, freePort } from '@jwp/transport'
 import { join } from 'node:path'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('servers given the same parent secret (-s) and no secret of their own form one tree without a shared keyring', async (t) => {
+test('servers given the same parent secret (-s) and no secret of their own form one tree without a shared runtime folder', async (t) => {
   const cluster = new RealCluster(t)
   const [first, second] = [await freePort(), await freePort()]
   const start = (letter: string, port: number, argv: string[]) => {

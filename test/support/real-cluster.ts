@@ -253,7 +253,7 @@ export class RealCluster {
   }
 
   /**
-   * Servers in the keyring that the test did not start itself, such as autoscaled ones. Dead ones may still be listed.
+   * Servers in the runtime folder that the test did not start itself, such as autoscaled ones. It may list dead ones.
    */
   started(): StartedServer[] {
     return readdirSync(this.folder)

@@ -1,4 +1,4 @@
-/** Runs `jwp` as real processes, on free ports and with a private keyring. */
+/** Runs `jwp` as real processes, on free ports and with a private runtime folder. */
 import test, { type ExecutionContext } from 'ava'
 import { createServer } from 'node:net'
 import { freePortRange, freePorts } from '@jwp/transport'
@@ -56,7 +56,7 @@ test.serial('a server shuts down gracefully with exit code 0 on SIGTERM and SIGI
     t.regex(ended.stderr, /left the cluster gracefully/)
   }
   const tree = await jwp.run('tree')
-  t.is(tree.exitCode, 5, 'the keyring is empty')
+  t.is(tree.exitCode, 5, 'the runtime folder is empty')
   t.regex(tree.stderr, /try: jwp up/)
 })
 

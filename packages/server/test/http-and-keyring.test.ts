@@ -102,7 +102,7 @@ test('HTTP: a loopback request with a foreign Host header or proxy headers needs
   )
 })
 
-test('keyring: a running server is found by its port, and the file of a dead server is ignored', async (t) => {
+test('runtime folder: a running server is found by its port, and the file of a dead server is ignored', async (t) => {
   const server = await serve(t, { secret: 'sss' })
   const file = join(runtimeFolderOfTest, `server-${server.port}.json`)
   t.is(findSecret(server.port), 'sss')
@@ -118,7 +118,7 @@ test('keyring: a running server is found by its port, and the file of a dead ser
   t.is(findSecret(2), undefined)
 
   await server.leave()
-  t.is(findSecret(server.port), undefined, 'a leaving server removes its keyring entry')
+  t.is(findSecret(server.port), undefined, 'a leaving server removes its runtime folder entry')
 })
 
 test('a server that cannot start throws an error with a code', async (t) => {

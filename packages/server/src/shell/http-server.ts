@@ -53,7 +53,7 @@ export class HttpServer {
   readonly requests: OperatorRequests
   readonly traces: TraceRoute
   readonly cluster: ClusterQueries
-  /** The generated operator token, for the keyring. Undefined if the operator has configured one. */
+  /** The generated operator token, for the runtime folder. Undefined if the operator has configured one. */
   readonly localToken: string | undefined
   readonly answer: (request: IncomingMessage, response: ServerResponse) => void
   /** Why a request's host name or origin is not allowed. */

@@ -19,7 +19,7 @@ export { startServer, type RunningServer, type StopReason } from './start-server
 // exports to an `/internal` entry point.
 export { findSecret, listLocalServers, type LocalServer } from './runtime-folder/local-servers.js'
 export { readPrivateJson, removeFile, writePrivateJson } from './common/private-file.js'
-export { describeTrouble } from './disk/folder/disk-faults.js'
+export { describeFault } from './disk/folder/disk-faults.js'
 export { runtimeFolder } from './runtime-folder/runtime-folder.js'
 export type { OfflinePolicy, Passage, TraceWord } from '@jwp/server/core'
 export { checkPort } from './port/listen.js'

@@ -19,12 +19,12 @@ import { coreOptionsOf } from './options/core-options.js'
 import { dialIdentityOf, sourceOf } from './links/dial-identity.js'
 import { DamagedFolder } from './disk/folder/damaged-folder.js'
 import type { DataStores } from './disk/data-stores.js'
-import { describeTrouble } from './disk/folder/disk-faults.js'
+import { describeFault } from './disk/folder/disk-faults.js'
 import { setAside } from './disk/folder/set-aside.js'
 import { ServerStarter } from './growth/server-starter.js'
 import { bufferLimitsOf, connectionLimitOf, quotaMemoryOf } from './options/heap-limit.js'
 import { HttpServer } from './http-server.js'
-import { KeyringEntry } from './runtime-folder/own-entry.js'
+import { OwnEntry } from './runtime-folder/own-entry.js'
 import { fileKeyOf, findFormerSecret } from './runtime-folder/local-servers.js'
 import { LinkShell } from './links/link-shell.js'
 import { listen, rangesFrom } from './port/listen.js'
@@ -133,7 +133,7 @@ class ServerShell implements RunningServer {
   /** The cluster's servers, including dead ones, so that pages served by any of them can fail over to this one. */
   #knownServers: readonly Address[] = []
   #self!: Address
-  #keyringEntry: KeyringEntry | undefined
+  #ownEntry: OwnEntry | undefined
   #hasWarnedOfRuntimeFolder = false
   #stop!: (reason: StopReason) => void
   readonly stopped = new Promise<StopReason>((resolve) => {
@@ -286,7 +286,7 @@ class ServerShell implements RunningServer {
     this.#driver = this.#makeDriver(coreOptions)
     const { secret, name } = this.#self
     const { clock } = coreOptions
-    this.#keyringEntry = new KeyringEntry(
+    this.#ownEntry = new OwnEntry(
       {
         port,
         pid: process.pid,
@@ -298,7 +298,7 @@ class ServerShell implements RunningServer {
         clock,
       },
       {
-        onTrouble: this.#warnOfRuntimeFolder,
+        onError: this.#warnOfRuntimeFolder,
         onReturn: () => {
           this.#log.info("recreated this server's missing entry in the runtime directory")
           this.#contacts.rememberAgain?.()
@@ -324,12 +324,12 @@ class ServerShell implements RunningServer {
     })
   }
 
-  /** Warns once that the runtime folder is unusable. The server works without the keyring and stored contacts. */
+  /** Warns once that the runtime folder is unusable. The server works without its entry and stored contacts. */
   readonly #warnOfRuntimeFolder = (error: unknown): void => {
     if (this.#hasWarnedOfRuntimeFolder) return
     this.#hasWarnedOfRuntimeFolder = true
     this.#log.warn(
-      `cannot use the runtime directory (${describeTrouble(error)}): "jwp tree" and joins without -s will not find this server, and known peers will not be saved for the next start`,
+      `cannot use the runtime directory (${describeFault(error)}): "jwp tree" and joins without -s will not find this server, and known peers will not be saved for the next start`,
     )
   }
 
@@ -457,7 +457,7 @@ class ServerShell implements RunningServer {
   kill(): void {
     this.#port.close()
     this.#stopComponents()
-    this.#keyringEntry?.leave()
+    this.#ownEntry?.leave()
     void Promise.resolve(this.#disk?.abandon()).then(() => {
       this.#stop({ exitCode: 137, info: 'killed' })
     })
@@ -482,7 +482,7 @@ class ServerShell implements RunningServer {
     this.#stopComponents()
     this.#clients.closeAll()
     await (this.#disk ?? this.#contacts).close()
-    this.#keyringEntry?.leave()
+    this.#ownEntry?.leave()
     if (reason.exitCode === 0) this.#log.info(reason.info)
     else this.#log.error(reason.info)
     await this.#port.drain(finalFlushMs)

@@ -7,7 +7,7 @@ import { rename, rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
+import { checkBackup, describeFault, NoBackup } from '@jwp/server'
 import {
   operatorTarget,
   type OperatorTarget,
@@ -92,5 +92,5 @@ function whyNot(error: unknown): string {
   if (code === 'ENOENT') return 'no such directory'
   if (code === 'EISDIR') return 'it is a directory'
   if (isClosedByServer(error)) return 'the server closed the connection'
-  return describeTrouble(error)
+  return describeFault(error)
 }

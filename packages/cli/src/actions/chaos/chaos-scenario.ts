@@ -66,7 +66,7 @@ export async function runScenario(run: ChaosRun): Promise<ChaosReport> {
     reporter.say('waiting for the last messages, then comparing what each client received')
     await clients.settle()
     played.judgeQuiet()
-    const verdict = clients.judge(played.exemptions.isGuaranteed, played.troubles)
+    const verdict = clients.judge(played.exemptions.isGuaranteed, played.faultSpans)
     const report: ChaosReport = {
       seed: settings.seed,
       servers: settings.servers,
@@ -117,7 +117,7 @@ interface Played {
   readonly exemptions: OrderExemptions
   readonly pauses: PauseMoves
   /** Periods of faults and recovery, and periods in which a process was starved of CPU. */
-  readonly troubles: readonly Span[]
+  readonly faultSpans: readonly Span[]
   readonly faultsMs: number
   /**
    * Records any CPU starvation since the last round, which may exempt messages from the total-order check. Call it
@@ -131,7 +131,7 @@ async function playAll(run: ChaosRun, clients: ChaosClients): Promise<Played> {
   const exemptions = new OrderExemptions(clients.publishers)
   const pauses = new PauseMoves(run.serverEvents, longestRoundTripMs(run.regions))
   const rounds: RoundReport[] = []
-  const troubles: Span[] = []
+  const faultSpans: Span[] = []
   const startedMs = performance.now()
   clients.start()
   let quietSinceMs = startedMs
@@ -139,7 +139,7 @@ async function playAll(run: ChaosRun, clients: ChaosClients): Promise<Played> {
   /** No faults are injected between rounds, but CPU starvation can still suspend the total-order guarantee. */
   const judgeQuiet = (): void => {
     const standstills = machine.during({ fromMs: quietSinceMs, toMs: performance.now() })
-    troubles.push(...standstills)
+    faultSpans.push(...standstills)
     if (!fleet.isStrict && orderExemption([], standstills) !== undefined) exemptions.end(quietBegin)
   }
   for (const [at, round] of schedule.rounds.entries()) {
@@ -163,12 +163,12 @@ async function playAll(run: ChaosRun, clients: ChaosClients): Promise<Played> {
     })
     quietSinceMs = performance.now()
     quietBegin = exemptions.begin()
-    troubles.push({ fromMs, toMs: quietSinceMs })
+    faultSpans.push({ fromMs, toMs: quietSinceMs })
     if (report.orderFreeSince !== undefined) exemptions.end(begin)
     pauses.count(struck, machine.during({ fromMs, toMs: quietSinceMs }).length === 0)
     rounds.push(report)
     reporter.round(report, schedule.rounds.length - at - 1)
     if (report.wholeAfterMs === undefined) break
   }
-  return { rounds, exemptions, pauses, troubles, faultsMs: performance.now() - startedMs, judgeQuiet }
+  return { rounds, exemptions, pauses, faultSpans, faultsMs: performance.now() - startedMs, judgeQuiet }
 }

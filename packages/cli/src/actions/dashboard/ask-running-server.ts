@@ -57,11 +57,11 @@ export function askRunningServer(
  */
 function tokenOf({ host, runtimeFolder }: ClusterPlan, { port }: ServerPlan): string | undefined {
   const entry = runtimeFolder === undefined ? findLocalServer(host, port) : entryIn(runtimeFolder, port)
-  // A token from the environment, which the servers inherit, is not in the keyring.
+  // A token from the environment, which the servers inherit, is not in the runtime folder.
   return entry && (entry.operatorToken ?? givenSecret(operatorOptions.operatorToken, {}))
 }
 
-/** The demo's servers have a keyring of their own. */
+/** The demo's servers have a runtime folder of their own. */
 function entryIn(folder: string, port: number): LocalServer | undefined {
   try {
     return JSON.parse(readFileSync(join(folder, `server-${port}.json`), 'utf8')) as LocalServer

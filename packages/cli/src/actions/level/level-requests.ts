@@ -8,7 +8,7 @@ import { dialTlsOf } from '../../shared/secrets/operator-tls.js'
 
 /**
  * Reads the cluster's feature level and its servers' versions. A server below level 6 does not list the versions. If
- * that server is local, this uses its secret from the keyring to ask each server, as `jwp tree` does.
+ * that server is local, this uses its secret from the runtime folder to ask each server, as `jwp tree` does.
  * @throws CliFailure
  */
 export async function readLevel(server: OperatorClient): Promise<LevelAnswer> {

@@ -1,6 +1,6 @@
 /**
- * Waits briefly for a local server's secret to reach the keyring, so that a script can start two servers without a
- * `sleep` in between.
+ * Waits briefly for a local server's secret to reach the runtime folder, so that a script can start two servers
+ * without a `sleep` in between.
  */
 import { findSecret } from '@jwp/server'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const limitMs = 3_000
 const lookEveryMs = 50
 
-/** Resolves once the keyring has a secret for this address, or after the timeout. */
+/** Resolves once the runtime folder has a secret for this address, or after the timeout. */
 export async function awaitLocalSecret({
   host,
   port,

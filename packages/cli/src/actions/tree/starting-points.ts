@@ -1,12 +1,6 @@
 /** Servers to ask first: the one that the user named, or those that the runtime folder knows. */
 import { isLoopbackHost } from '@jwp/protocol'
-import {
-  describeTrouble,
-  findSecret,
-  listLocalServers,
-  type LocalServer,
-  type StatusTarget,
-} from '@jwp/server'
+import { describeFault, findSecret, listLocalServers, type LocalServer, type StatusTarget } from '@jwp/server'
 import { findLocalServer } from '../../shared/access/ask-as-operator.js'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { exitCodes } from '../../shared/failure/exit-codes.js'
@@ -48,7 +42,7 @@ export function endpointIn(address: string): { hostname: string; port: number } 
   }
 }
 
-/** The keyring's servers, addressed by their local bind address rather than the advertised one. */
+/** The runtime folder's servers, addressed by their local bind address rather than the advertised one. */
 function everyLocalServer(): StatusTarget[] {
   const servers = localServers().map(({ bindHost = 'localhost', port, secret }) => ({
     host: bindHost,
@@ -67,7 +61,7 @@ function localServers(): LocalServer[] {
     return listLocalServers()
   } catch (error) {
     throw CliFailure.unreachable(
-      `the runtime folder cannot be read: ${describeTrouble(error)}`,
+      `the runtime folder cannot be read: ${describeFault(error)}`,
       'jwp tree <host:port> -s <secret>, or set JWP_RUNTIME_DIR to a directory you own',
     )
   }

@@ -39,7 +39,7 @@ export const doctorOptions = defineOptions({
 
 /**
  * Settings of commands that walk the cluster. `address` is `host:port`, a local port, or undefined for the servers in
- * the keyring.
+ * the runtime folder.
  */
 export type WalkSettings<Defined extends Options> = Settings<Defined> &
   Credentials & { readonly address: string | undefined }

@@ -1,4 +1,4 @@
-/** Sends HTTP requests to a server's operator routes. The token is passed in or read from this machine's keyring. */
+/** Sends HTTP requests to a server's operator routes. The token is passed in or read from the runtime folder. */
 import {
   request as plainRequest,
   type ClientRequest,

@@ -14,7 +14,7 @@ export interface ClusterPlan {
   readonly host: string
   readonly clockPort: number
   /**
-   * Folder for the keyring, contacts and the clock's ceiling; by default the user's shared one. A throwaway cluster
+   * The runtime folder, which also holds the clock's ceiling; by default the user's shared one. A throwaway cluster
    * needs its own, so that it does not pick up state from an earlier run.
    */
   readonly runtimeFolder?: string

@@ -1,7 +1,7 @@
 /** Persists a local cluster's server secrets, because restarted servers contact each other with the previous ones. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { describeTrouble, readPrivateJson, writePrivateJson } from '@jwp/server'
+import { describeFault, readPrivateJson, writePrivateJson } from '@jwp/server'
 import { makeFolder } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
 
@@ -22,7 +22,7 @@ export function keptSecrets(folder: string | undefined, ports: readonly number[]
       makeFolder(folder, 0o700)
       writePrivateJson(path, { ...known, ...Object.fromEntries(secrets) })
     } catch (error) {
-      throw CliFailure.failed(`cannot use ${folder}: ${describeTrouble(error)}`)
+      throw CliFailure.failed(`cannot use ${folder}: ${describeFault(error)}`)
     }
   }
   return secrets

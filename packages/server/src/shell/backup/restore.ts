@@ -6,7 +6,7 @@ import { count, countOf, newestLevel } from '@jwp/protocol'
 import { restoredState, type StoredState } from '@jwp/server/core'
 import { ChangeWriter } from '../disk/tables/change-writer.js'
 import { DataFolder } from '../disk/folder/data-folder.js'
-import { describeTrouble } from '../disk/folder/disk-faults.js'
+import { describeFault } from '../disk/folder/disk-faults.js'
 import { onBehalfOfOwner } from '../disk/folder/folder-owner.js'
 import { makeJournal } from '../disk/journal/journal.js'
 import { fact, readContents } from '../disk/tables/read-state.js'
@@ -79,7 +79,7 @@ async function writeNew(folder: string, write: () => Promise<void>): Promise<voi
     data.hasBegun()
   } catch (error) {
     for (const name of namesIn(folder)) rmSync(join(folder, name), { recursive: true, force: true })
-    throw new CannotStart('data', `cannot write to ${folder}: ${describeTrouble(error)}`)
+    throw new CannotStart('data', `cannot write to ${folder}: ${describeFault(error)}`)
   } finally {
     data.close()
   }
@@ -123,7 +123,7 @@ function namesIn(folder: string): string[] {
     return readdirSync(folder).filter((name) => !systemFiles.has(name))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
-    throw new CannotStart('data', `cannot use ${folder}: ${describeTrouble(error)}`)
+    throw new CannotStart('data', `cannot use ${folder}: ${describeFault(error)}`)
   }
 }
 

@@ -4,7 +4,7 @@ import type { ServerInput, ServerOptions } from '@jwp/server/core'
 import type { FileWrite } from '@jwp/server/core/internal'
 import { CannotStart } from '../options/server-process-options.js'
 import { DiskStore, type DiskStoreOptions } from './disk-store.js'
-import { describeTrouble } from './folder/disk-faults.js'
+import { describeFault } from './folder/disk-faults.js'
 import { openHistory, reclaimHistory, type OpenHistory } from './history/open-history.js'
 
 const measureEveryMs = 1_000
@@ -29,7 +29,7 @@ export class DataStores {
     } catch (error) {
       await log.abandon()
       if (error instanceof CannotStart) throw error
-      throw new CannotStart('data', `cannot use the history in ${options.path}: ${describeTrouble(error)}`)
+      throw new CannotStart('data', `cannot use the history in ${options.path}: ${describeFault(error)}`)
     }
   }
 
@@ -54,7 +54,7 @@ export class DataStores {
     this.#writing = files.write(write).then(
       () => this.#handle?.({ type: 'history-stored' }),
       (error: unknown) => {
-        const info = `cannot write the history in ${files.folder}: ${existsSync(files.folder) ? describeTrouble(error) : 'the directory has been removed'}`
+        const info = `cannot write the history in ${files.folder}: ${existsSync(files.folder) ? describeFault(error) : 'the directory has been removed'}`
         this.#handle?.({ type: 'store-failed', info })
       },
     )

@@ -12,7 +12,7 @@ import { ChangeWriter } from './tables/change-writer.js'
 import { cannotUse } from './folder/damaged-folder.js'
 import { DataFolder, whyNoGrowth } from './folder/data-folder.js'
 import type { DiskLogStore } from './tables/disk-log-store.js'
-import { describeTrouble } from './folder/disk-faults.js'
+import { describeFault } from './folder/disk-faults.js'
 import { Eraser } from './erasure/eraser.js'
 import { Journal, makeJournal, readJournal } from './journal/journal.js'
 import { checkFile } from './lmdb/lmdb-file.js'
@@ -158,7 +158,7 @@ export class DiskStore {
     try {
       return this.#log.read(index, isSparse)
     } catch (error) {
-      const info = `cannot read the log in ${this.folder.path}: ${describeTrouble(error)}`
+      const info = `cannot read the log in ${this.folder.path}: ${describeFault(error)}`
       // Report the failure to the core as well as throwing. The caller may be a backup, in which case the core would
       // never see the exception.
       setImmediate(() => this.#handle({ type: 'store-failed', info }))
@@ -339,7 +339,7 @@ async function replayJournal(
 
 /** A human-readable reason for a failed write. */
 function whyNotWritten(folder: DataFolder, error: unknown): string {
-  return describeTrouble(whyNoGrowth(folder.path) ?? error)
+  return describeFault(whyNoGrowth(folder.path) ?? error)
 }
 
 /** How many changes go into one transaction: at least one. */

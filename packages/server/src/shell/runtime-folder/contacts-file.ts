@@ -51,10 +51,10 @@ export class ContactsFile implements ContactsKeeper {
   #written: readonly Address[] | undefined
   #timer: NodeJS.Timeout | undefined
 
-  /** @param onTrouble is called with the error each time a write fails */
+  /** @param onError is called with the error each time a write fails */
   constructor(
     private readonly key: string,
-    private readonly onTrouble: (error: unknown) => void,
+    private readonly onError: (error: unknown) => void,
   ) {
     removeStaleFiles(Date.now())
   }
@@ -92,7 +92,7 @@ export class ContactsFile implements ContactsKeeper {
       this.#latest = undefined
     } catch (error) {
       // Contacts help the next start; this run does not need the file.
-      this.onTrouble(error)
+      this.onError(error)
     }
   }
 }

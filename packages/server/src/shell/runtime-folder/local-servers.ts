@@ -1,5 +1,5 @@
 /**
- * The local keyring: each server on this machine stores its port and secret in the user's runtime folder, so that `jwp
+ * Each server on this machine stores its port and secret in the user's runtime folder, so that `jwp
  * server -rp 3781` joins without `-s` and `jwp tree` finds the cluster without an address. For loopback only.
  */
 import { readdirSync } from 'node:fs'
@@ -48,7 +48,7 @@ export function listLocalServers(): LocalServer[] {
 /** The secret of the local server on this port. Undefined if there is none, or the runtime folder is unusable. */
 export function findSecret(port: number, host?: string): string | undefined {
   try {
-    const entries = [host, undefined].map((each) => readPrivateJson(keyringFileOf(fileKeyOf(port, each))))
+    const entries = [host, undefined].map((each) => readPrivateJson(entryFileOf(fileKeyOf(port, each))))
     return entries.filter(isLocalServer).find(({ pid }) => isAlive(pid))?.secret
   } catch {
     return undefined
@@ -56,20 +56,20 @@ export function findSecret(port: number, host?: string): string | undefined {
 }
 
 /** @throws Error when the runtime folder cannot be written */
-export function enterKeyring(server: LocalServer): void {
-  writePrivateJson(keyringFileOf(fileKeyOf(server.port, server.bindHost)), server)
+export function addLocalServer(server: LocalServer): void {
+  writePrivateJson(entryFileOf(fileKeyOf(server.port, server.bindHost)), server)
 }
 
 /**
  * Removes this server's entry, but not that of a server that has taken over the port. Never throws, so that shutdown
  * continues.
  */
-export function leaveKeyring(key: string): void {
+export function removeLocalServer(key: string): void {
   try {
-    const server = readPrivateJson(keyringFileOf(key))
+    const server = readPrivateJson(entryFileOf(key))
     if (!isLocalServer(server) || server.pid !== process.pid) return
     writePrivateJson(leftFileOf(key), { secret: server.secret })
-    removeFile(keyringFileOf(key))
+    removeFile(entryFileOf(key))
   } catch {
     // The folder is gone or out of reach. What remains does no harm: entries of dead processes are ignored.
   }
@@ -82,7 +82,7 @@ export function leaveKeyring(key: string): void {
  */
 export function findFormerSecret(key: string): string | undefined {
   try {
-    const killed = readPrivateJson(keyringFileOf(key))
+    const killed = readPrivateJson(entryFileOf(key))
     if (isLocalServer(killed)) return killed.secret
     const { secret } = (readPrivateJson(leftFileOf(key)) ?? {}) as { secret?: unknown }
     return typeof secret === 'string' ? secret : undefined
@@ -93,7 +93,7 @@ export function findFormerSecret(key: string): string | undefined {
 }
 
 /** @throws Error when the runtime folder cannot be used */
-export function keyringFileOf(key: string): string {
+export function entryFileOf(key: string): string {
   return join(runtimeFolder(), `server-${key}.json`)
 }
 

@@ -3,19 +3,25 @@
  * login session ends or an operator cleans up.
  */
 import { access } from 'node:fs/promises'
-import { enterKeyring, fileKeyOf, keyringFileOf, leaveKeyring, type LocalServer } from './local-servers.js'
+import {
+  addLocalServer,
+  fileKeyOf,
+  entryFileOf,
+  removeLocalServer,
+  type LocalServer,
+} from './local-servers.js'
 
 /** How often the server's entry in the runtime folder is checked. A lower value restores a removed entry sooner. */
 const checkEveryMs = 5_000
 
-export interface KeyringEvents {
+export interface OwnEntryEvents {
   /** The entry cannot be written. Called after each attempt. */
-  onTrouble(error: unknown): void
+  onError(error: unknown): void
   /** The entry was missing, or could not be written, and is there now. */
   onReturn(): void
 }
 
-export class KeyringEntry {
+export class OwnEntry {
   /** The entry's file, or undefined if the runtime folder has not been usable so far. */
   #path: string | undefined
   #isChecking = false
@@ -24,7 +30,7 @@ export class KeyringEntry {
 
   constructor(
     private readonly server: LocalServer,
-    private readonly events: KeyringEvents,
+    private readonly events: OwnEntryEvents,
   ) {
     this.#enter()
     this.#timer = setInterval(() => void this.#check(), checkEveryMs).unref()
@@ -33,7 +39,7 @@ export class KeyringEntry {
   leave(): void {
     this.#hasLeft = true
     clearInterval(this.#timer)
-    leaveKeyring(fileKeyOf(this.server.port, this.server.bindHost))
+    removeLocalServer(fileKeyOf(this.server.port, this.server.bindHost))
   }
 
   /** Checks without blocking the event loop: a disk that hangs must not make the server hang. */
@@ -47,11 +53,11 @@ export class KeyringEntry {
 
   #enter(): boolean {
     try {
-      this.#path = keyringFileOf(fileKeyOf(this.server.port, this.server.bindHost))
-      enterKeyring(this.server)
+      this.#path = entryFileOf(fileKeyOf(this.server.port, this.server.bindHost))
+      addLocalServer(this.server)
       return true
     } catch (error) {
-      this.events.onTrouble(error)
+      this.events.onError(error)
       return false
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Removes old servers' files from the runtime folder: each port's contacts, the keyring entries of killed servers, the
+ * Removes old servers' files from the runtime folder: each port's contacts, the entries of killed servers, the
  * secrets of servers that shut down, and the logs of autoscaled servers.
  */
 import { readdirSync, statSync } from 'node:fs'

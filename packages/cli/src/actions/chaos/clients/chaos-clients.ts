@@ -131,16 +131,16 @@ export class ChaosClients {
 
   /**
    * Checks all deliveries against the guarantees.
-   * @param troubles the periods during which faults were active
+   * @param faultSpans the periods during which faults were active
    */
-  judge(hasTotalOrder: (receipt: Receipt) => boolean, troubles: readonly Span[]): Verdict {
+  judge(hasTotalOrder: (receipt: Receipt) => boolean, faultSpans: readonly Span[]): Verdict {
     const receivers = this.broadcastClients.map((member) => member.notes())
     const mayRepeat = !receivers.every(({ received }) => received.every(hasTotalOrder))
     const streams = this.#streams.map((stream) => stream.notes(mayRepeat))
     const published = this.broadcastClients.map((member) => member.publisher.notes())
     const everybody = [...this.broadcastClients, ...this.#topicClients, ...this.#devices]
     const topicClients = this.#topicClients.map((topicClient) => topicClient.notes())
-    const devices = this.#devices.map((device) => device.notes(troubles))
+    const devices = this.#devices.map((device) => device.notes(faultSpans))
     return {
       audit: auditDeliveries(published, [...receivers, ...streams], hasTotalOrder),
       topics: topicClients.length > 0 ? this.#judgeReaders(topicClients, hasTotalOrder) : undefined,

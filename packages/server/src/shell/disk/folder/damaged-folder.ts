@@ -1,6 +1,6 @@
 /** The start-up errors for a data folder that is corrupt or otherwise unusable. */
 import { CannotStart } from '../../options/server-process-options.js'
-import { describeTrouble } from './disk-faults.js'
+import { describeFault } from './disk-faults.js'
 import { isDamage } from '../records/record.js'
 
 export class DamagedFolder extends CannotStart {
@@ -20,5 +20,5 @@ export class DamagedFolder extends CannotStart {
 export function cannotUse(path: string, error: unknown): CannotStart {
   if (error instanceof CannotStart) return error
   if (isDamage(error)) return new DamagedFolder(path, error.message)
-  return new CannotStart('data', `cannot use ${path}: ${describeTrouble(error)}`)
+  return new CannotStart('data', `cannot use ${path}: ${describeFault(error)}`)
 }

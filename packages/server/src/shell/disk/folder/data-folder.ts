@@ -17,7 +17,7 @@ import { join } from 'node:path'
 import { LockedByProcess, lockForProcess, makeFolder } from '@jwp/transport'
 import { FileAddonUnavailable } from '@jwp/transport/internal'
 import { CannotStart } from '../../options/server-process-options.js'
-import { describeTrouble } from './disk-faults.js'
+import { describeFault } from './disk-faults.js'
 import { beginFolder, stageFile, stageOf, writeStage } from './folder-stage.js'
 import { historyFolder } from './set-aside.js'
 
@@ -45,7 +45,7 @@ export class DataFolder {
       if (error instanceof FileAddonUnavailable) throw new CannotStart('data', error.message)
       if (error instanceof LockedByProcess)
         throw new CannotStart('data', `${error.holder} uses ${path}: stop it, or use another --data`)
-      throw new CannotStart('data', `cannot use ${path}: ${describeTrouble(error)}`)
+      throw new CannotStart('data', `cannot use ${path}: ${describeFault(error)}`)
     }
     try {
       this.#tryToWrite()
@@ -53,7 +53,7 @@ export class DataFolder {
     } catch (error) {
       this.close()
       if (error instanceof CannotStart) throw error
-      throw new CannotStart('data', `cannot use ${path}: ${describeTrouble(error)}`)
+      throw new CannotStart('data', `cannot use ${path}: ${describeFault(error)}`)
     }
   }
 

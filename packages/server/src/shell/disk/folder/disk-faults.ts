@@ -24,7 +24,7 @@ const byMessage: readonly (readonly [RegExp, string])[] = [
   [/input\/output error/i, 'EIO'],
 ]
 
-export function describeTrouble(error: unknown): string {
+export function describeFault(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException
   const known = byCode[code ?? ''] ?? byCode[byMessage.find(([pattern]) => pattern.test(message))?.[1] ?? '']
   return known === undefined ? message : known

@@ -5,7 +5,7 @@
 import { existsSync, lchownSync, lstatSync, readdirSync, statSync, type Stats } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { CannotStart } from '../../options/server-process-options.js'
-import { describeTrouble } from './disk-faults.js'
+import { describeFault } from './disk-faults.js'
 
 /**
  * Runs `work`, and then gives root's files in `folder` to the owner of `model`, even if `work` has failed.
@@ -51,7 +51,7 @@ function handOver(
   } catch (error) {
     throw new CannotStart(
       'data',
-      `cannot give the files in ${folder} to their user, ${uid} (${describeTrouble(error)}): run chown -R ${uid}:${gid} ${folder}/`,
+      `cannot give the files in ${folder} to their user, ${uid} (${describeFault(error)}): run chown -R ${uid}:${gid} ${folder}/`,
     )
   }
 }

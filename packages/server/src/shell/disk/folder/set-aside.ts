@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { lockForProcess } from '@jwp/transport'
 import { CannotStart } from '../../options/server-process-options.js'
-import { describeTrouble } from './disk-faults.js'
+import { describeFault } from './disk-faults.js'
 import { stageFile } from './folder-stage.js'
 import { journalFiles } from '../journal/journal.js'
 
@@ -31,7 +31,7 @@ export function setAside(path: string, nowMs: number): string {
       unlock()
     }
   } catch (error) {
-    throw new CannotStart('data', `cannot move aside what is in ${path}: ${describeTrouble(error)}`)
+    throw new CannotStart('data', `cannot move aside what is in ${path}: ${describeFault(error)}`)
   }
 }
 

@@ -17,7 +17,7 @@ import { setImmediate } from 'node:timers/promises'
 import { flushFolderSync } from '@jwp/transport/internal'
 import { CannotStart } from '../../options/server-process-options.js'
 import { whyNoGrowth } from '../folder/data-folder.js'
-import { describeTrouble } from '../folder/disk-faults.js'
+import { describeFault } from '../folder/disk-faults.js'
 import { makeJournal } from '../journal/journal.js'
 import { verifyContents } from '../tables/read-state.js'
 import { DamagedData } from '../records/record.js'
@@ -64,7 +64,7 @@ export async function migrate(folder: string, report: Report): Promise<void> {
   } catch (error) {
     if (error instanceof DamagedData) throw error
     const growth = whyNoGrowth(draft) as NodeJS.ErrnoException | undefined
-    const why = describeTrouble(growth === undefined || growth.code === 'ENOENT' ? error : growth)
+    const why = describeFault(growth === undefined || growth.code === 'ENOENT' ? error : growth)
     throw new CannotStart(
       'data',
       `cannot migrate ${folder} from format 1: ${why}. The data is unchanged; the migration needs room for a second copy of data.mdb`,

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import type { ByteRange, FileChange, FileWrite, HistoryFiles, Moment } from '@jwp/server/core/internal'
 import { flushFolder, loadFileAddon } from '@jwp/transport/internal'
 import { measureDisk } from '../folder/disk-space.js'
-import { describeTrouble } from '../folder/disk-faults.js'
+import { describeFault } from '../folder/disk-faults.js'
 import { overwrite } from '../overwrite.js'
 import { currentMoment, downtimeBetween } from './downtime.js'
 import { FileWatch } from './file-watch.js'
@@ -128,7 +128,7 @@ export class DiskFiles implements HistoryFiles {
       work.catch((error: unknown) => {
         if (codeOf(error) === 'ENOENT') return
         this.failedErasures.push(change.name)
-        this.warn(`cannot ${verb} ${path}: ${describeTrouble(error)}`)
+        this.warn(`cannot ${verb} ${path}: ${describeFault(error)}`)
       })
     const erase = (ranges: readonly ByteRange[]): Promise<void> =>
       attempt('erase removed messages from', overwrite(path, ranges, this.sync))

@@ -19,13 +19,13 @@ export interface Absence {
 
 /**
  * Returns the time from which received messages may be redelivered, or Infinity if none may.
- * @param troubles the periods during which faults were active
+ * @param faultSpans the periods during which faults were active
  */
-export function mayRepeatFrom({ leftMs, backMs, isAbrupt }: Absence, troubles: readonly Span[]): number {
+export function mayRepeatFrom({ leftMs, backMs, isAbrupt }: Absence, faultSpans: readonly Span[]): number {
   // A fault can lose the device's latest confirmations: their server may die before logging them, or they may reach
   // only one side of a partition. So messages received up to `lateMs` earlier may be redelivered.
   const lateMs = confirmedWithinMs + loggedWithinMs + slackMs
-  const felt = troubles.filter((trouble) => overlap(trouble, { fromMs: leftMs - lateMs, toMs: backMs }))
+  const felt = faultSpans.filter((span) => overlap(span, { fromMs: leftMs - lateMs, toMs: backMs }))
   if (felt.length > 0) return Math.min(leftMs, ...felt.map(({ fromMs }) => fromMs)) - lateMs
   return isAbrupt ? leftMs - confirmedWithinMs - slackMs : Infinity
 }

@@ -81,12 +81,12 @@ export class Device {
     return this.#refusals
   }
 
-  notes(troubles: readonly Span[]): TopicReader {
+  notes(faultSpans: readonly Span[]): TopicReader {
     const visits = this.#visits.map(({ received }, at) => {
       const absence = this.#absences[at]
       return {
         received,
-        mayRepeatFromMs: absence === undefined ? Infinity : mayRepeatFrom(absence, troubles),
+        mayRepeatFromMs: absence === undefined ? Infinity : mayRepeatFrom(absence, faultSpans),
       }
     })
     return { name: this.name, filters: this.#options.filters, visits }

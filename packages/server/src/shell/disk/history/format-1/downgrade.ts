@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { ClosedHistory } from '@jwp/server/core/internal'
 import { CannotStart } from '../../../options/server-process-options.js'
 import { DiskStore } from '../../disk-store.js'
-import { describeTrouble } from '../../folder/disk-faults.js'
+import { describeFault } from '../../folder/disk-faults.js'
 import { onBehalfOfOwner } from '../../folder/folder-owner.js'
 import { historyFolder } from '../../folder/set-aside.js'
 import {
@@ -64,7 +64,7 @@ async function downgrade(path: string, onProgress: (bytes: number) => void): Pro
     return { messages: isOld ? undefined : await convert(options, onProgress, warn), warnings }
   } catch (error) {
     if (error instanceof CannotStart) throw error
-    throw new CannotStart('data', `cannot convert the history in ${path}: ${describeTrouble(error)}`)
+    throw new CannotStart('data', `cannot convert the history in ${path}: ${describeFault(error)}`)
   } finally {
     await log.abandon()
   }
