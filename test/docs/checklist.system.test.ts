@@ -1,10 +1,11 @@
-/** The commands of the production checklist, with real processes and openssl. */
+/** The commands of the production checklist, on the secure cluster of "Configuring by hand", with real processes and openssl. */
 import test from 'ava'
 import { blocksOf, readPage, stepsOf, Walkthrough } from '../support/walkthrough.js'
 
 test('the production checklist gives a cluster that admits only what it allows', async (t) => {
   const reader = await Walkthrough.start(t)
-  const page = readPage('docs/operate/checklist.md')
+  const [setup] = /^## A secure cluster$[^]*?(?=^## )/m.exec(readPage('docs/operate/by-hand.md'))!
+  const page = setup + readPage('docs/operate/checklist.md')
   reader.save('jwp.yaml', blocksOf(page, 'yaml')[0]![1]!)
   /** What a shell remembers from one command to the next. */
   let settings = ''

@@ -1,4 +1,4 @@
-/** "Behind nginx" of the deployment guide: its settings, its nginx.conf and its commands, all on this machine. */
+/** "Behind nginx" of "Configuring by hand": its settings, its nginx.conf and its commands, all on this machine. */
 import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
@@ -7,7 +7,7 @@ import { TestAuthority } from '#certificates'
 import { ask } from '../support/ask-http.js'
 import { blocksOf, readPage, stepsOf, untilPrinted, Walkthrough } from '../support/walkthrough.js'
 
-const [section = ''] = /^## Behind nginx$[^]*/m.exec(readPage('docs/operate/deployment.md')) ?? []
+const [section = ''] = /^## Behind nginx$[^]*/m.exec(readPage('docs/operate/by-hand.md')) ?? []
 const config = blocksOf(section, 'text')[0]![1]!
 /** The guide's YAML settings converted to flags, because `jwp up` takes no configuration file. */
 const flags = blocksOf(section, 'yaml')[0]![1]!

@@ -119,12 +119,10 @@ async function startBehindNginx(t: ExecutionContext): Promise<Site> {
     await site.stop()
   })
   await site.start()
-  const guide = readPage('docs/operate/deployment.md')
+  const guide = readPage('docs/operate/by-hand.md')
   const section = (title: string): string =>
     new RegExp(`^## ${title}$[^]*?(?=^## |(?![^]))`, 'm').exec(guide)![0]
-  const settings = ['Configuring by hand', 'Behind nginx'].map(
-    (title) => blocksOf(section(title), 'yaml')[0]![1]!,
-  )
+  const settings = ['Under systemd', 'Behind nginx'].map((title) => blocksOf(section(title), 'yaml')[0]![1]!)
   const { serverSecret, operatorToken, passwords } = site.credentials
   site.alpha.start('clock', ['jwp', 'clock', '-lp', '3779'])
   for (const host of site.servers) {

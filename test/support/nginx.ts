@@ -1,4 +1,4 @@
-/** A real nginx with TLS in front of some servers, configured as docs/operate/deployment.md says. */
+/** A real nginx with TLS in front of some servers, configured as docs/operate/by-hand.md says. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
