@@ -1,6 +1,6 @@
 /** Imports have no cycles, so each file can be read, tested and moved with only its dependencies. */
 import test from 'ava'
-import { cyclesIn } from './support/import-cycles.js'
+import { cyclesIn, folderCyclesIn } from './support/import-cycles.js'
 import { readPackages } from './support/source-files.js'
 
 for (const { folder, sources } of readPackages()) {
@@ -8,6 +8,16 @@ for (const { folder, sources } of readPackages()) {
     t.deepEqual(cyclesIn(sources), [])
   })
 }
+
+const sources = readPackages().flatMap((each) => each.sources)
+for (const root of [
+  ...['cli/src', 'cli/src/actions', 'cli/src/actions/chaos', 'cli/src/shared'],
+  ...['server/src/shell', 'server/src/shell/disk'],
+])
+  test(`the folders of packages/${root} have no import cycles`, (t) => {
+    t.true(sources.some(({ path }) => path.startsWith(`packages/${root}/`)))
+    t.deepEqual(folderCyclesIn(sources, `packages/${root}/`), [])
+  })
 
 const file = (name: string, text: string): { path: string; text: string } => ({
   path: `packages/a/src/${name}`,
@@ -38,4 +48,16 @@ test('a shared dependency is not an import cycle', (t) => {
     file('c.ts', `import '@jwp/protocol'`),
   ])
   t.deepEqual(found, [])
+})
+
+test('a cycle between folders is detected although no file is in one', (t) => {
+  const files = [
+    file('one/a.ts', `import '../two/b.js'`),
+    file('two/b.ts', `import './c.js'`),
+    file('two/c.ts', `import type { D } from '../one/d.js'`),
+    file('one/d.ts', ''),
+    file('main.ts', `import './one/a.js'`),
+  ]
+  t.deepEqual(cyclesIn(files), [])
+  t.deepEqual(folderCyclesIn(files, 'packages/a/src/'), [['one', 'two']])
 })

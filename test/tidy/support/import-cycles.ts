@@ -20,6 +20,20 @@ export function cyclesIn(files: readonly SourceFile[]): string[][] {
   )
 }
 
+/** Finds cycles between the entries of one folder, each as a sorted list of names. A subfolder counts as one entry. */
+export function folderCyclesIn(files: readonly SourceFile[], root: string): string[][] {
+  const entryOf = (path: string): string => path.slice(root.length).split('/')[0]!
+  const edges = new Map<string, string[]>()
+  for (const file of files.filter(({ path }) => path.startsWith(root))) {
+    const imported = importsOf(file)
+      .filter((specifier) => specifier.startsWith('.'))
+      .map((specifier) => resolveRelative(file.path, specifier))
+      .filter((path) => path.startsWith(root))
+    edges.set(entryOf(file.path), [...(edges.get(entryOf(file.path)) ?? []), ...imported.map(entryOf)])
+  }
+  return stronglyConnected(edges).filter((cycle) => cycle.length > 1)
+}
+
 /** Tarjan's algorithm. */
 function stronglyConnected(edges: ReadonlyMap<string, readonly string[]>): string[][] {
   const order = new Map<string, number>()

@@ -1,6 +1,6 @@
 /**
  * Checks that a confirmed registration is as durable as a `logged` message: it survives while the root, one of its
- * in-sync children or the confirming server stays alive or restarts with its disk (docs/reference/guarantees.md). Also
+ * in-sync children or the confirming server stays alive or restarts with its disk (docs/reference/partitions.md). Also
  * checks that no user is rejected as unregistered while a server in the same tree knows the account.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'

@@ -1,4 +1,4 @@
-/** The conditions of docs/build/mqtt.md under which a session may end, or a message may be lost or repeated. */
+/** When a session may end, or a message be lost or repeated (docs/build/mqtt.md, docs/reference/partitions.md). */
 import type { LostSession, MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Published } from '../processes/mqtt/outbound.js'
 import { topicShare } from './backlog-losses.js'

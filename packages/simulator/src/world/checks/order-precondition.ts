@@ -1,5 +1,5 @@
 /**
- * Decides when total order is guaranteed (docs/reference/guarantees.md): no long partition separates live servers, the
+ * Decides when total order is guaranteed (docs/reference/partitions.md): no long partition separates live servers, the
  * root or one of its in-sync children survives each burst of crashes, and no further server crashes during an election.
  * A single server may pause for any length of time. Each violation suspends the guarantee for a limited period.
  */

@@ -1,5 +1,5 @@
 /**
- * Decides which messages the total-order guarantee covers (docs/reference/guarantees.md). After a partition longer than
+ * Decides which messages the total-order guarantee covers (docs/reference/partitions.md). After a partition longer than
  * the bound, each side may have its own order, so messages sent during it are checked only for loss, duplicates and
  * per-publisher order. The decision uses only the faults' actual timing, so that a server bug cannot exempt itself.
  */

@@ -142,7 +142,7 @@ function notes(report: ChaosReport): string[] {
     ...(busy > 0
       ? [
           `In ${counted(busy, 'round')} the machine was overloaded beyond the bounds in ` +
-            'docs/reference/guarantees.md.',
+            'docs/reference/partitions.md.',
         ]
       : []),
     ...(report.withoutOrder > 0

@@ -1,5 +1,5 @@
 /**
- * Computes which messages may be redelivered to a returning device (docs/reference/guarantees.md, "Users who return"):
+ * Computes which messages may be redelivered to a returning device (docs/reference/guarantees.md, "Clients that restart"):
  * those whose confirmation had not reached the log.
  */
 import { overlap, type Span } from '../../span.js'
