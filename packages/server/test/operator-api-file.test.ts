@@ -69,7 +69,7 @@ test('the OpenAPI file lists the sorts and protocols that the server accepts', (
 /** The folder's source code without comments. `jwp chaos` is left out, since it is a client of the messaging API. */
 const codeIn = (folder: string): string =>
   readdirSync(new URL(folder, root), { recursive: true, encoding: 'utf8' })
-    .filter((name) => /\.tsx?$/.test(name) && !name.startsWith('chaos/'))
+    .filter((name) => /\.tsx?$/.test(name) && !name.startsWith('actions/chaos/'))
     .map((name) => textOf(folder + name).replace(/^\s*(\/\*[^]*?\*\/|\/\/.*)/gm, ''))
     .join('\n')
 
