@@ -70,10 +70,19 @@ export interface PortCertificates {
   readonly publicTls?: PublicIdentity | undefined
 }
 
-/** Node's TLS servers, one per certificate. They never listen, and verify peers' certificates alike. */
+/** Node's TLS servers for one certificate. They never listen. */
+interface ServerPair {
+  readonly usual: Server
+  /**
+   * Requests no certificate, because Chromium cancels a WebSocket whose server does. Undefined if clients may log in
+   * with one.
+   */
+  readonly forHttp: Server | undefined
+}
+
 interface Servers {
-  readonly cluster: Server
-  readonly public: { readonly server: Server; readonly certificate: X509Certificate } | undefined
+  readonly cluster: ServerPair
+  readonly public: (ServerPair & { readonly certificate: X509Certificate }) | undefined
 }
 
 export class TlsHandshakes {
@@ -111,21 +120,22 @@ export class TlsHandshakes {
 
   #serversFor({ tls, clientCa, publicTls }: PortCertificates): Servers {
     const trust = new PeerTrust(tls, clientCa)
+    const pairFor = (identity: PublicIdentity): ServerPair => ({
+      usual: this.#serverFor(identity, trust, true),
+      forHttp: clientCa === undefined ? this.#serverFor(identity, trust, false) : undefined,
+    })
     return {
-      cluster: this.#serverFor(tls, trust),
-      public: publicTls && {
-        server: this.#serverFor(publicTls, trust),
-        certificate: new X509Certificate(publicTls.cert),
-      },
+      cluster: pairFor(tls),
+      public: publicTls && { ...pairFor(publicTls), certificate: new X509Certificate(publicTls.cert) },
     }
   }
 
-  #serverFor(identity: PublicIdentity, trust: PeerTrust): Server {
+  #serverFor(identity: PublicIdentity, trust: PeerTrust, requestCert: boolean): Server {
     const server = createServer(
       {
         ...contextOptions(identity, trust),
-        // Request a certificate without requiring it: only links need one, and the protocol is not known yet.
-        requestCert: true,
+        requestCert,
+        // Only links need a certificate, and the protocol is not known yet.
         rejectUnauthorized: false,
         handshakeTimeout: this.#limits.limitMs,
       },
@@ -250,7 +260,8 @@ export class TlsHandshakes {
     })
     const { cluster, public: other } = this.#servers
     const isPublic = other !== undefined && isShownPublic(other.certificate, socket, hello, this.#clientPort)
-    const server = isPublic ? other.server : cluster
+    const { usual, forHttp = usual } = isPublic ? other : cluster
+    const server = laneOf(hello, false) === 'http' ? forHttp : usual
     server.emit('connection', socket)
   }
 
