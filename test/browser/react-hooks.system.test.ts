@@ -201,6 +201,21 @@ test.serial('a room follows its state, and is only watched without one', async (
   }
 })
 
+test.serial('the reason why a first login keeps failing is shown until it succeeds', async (t) => {
+  const { page, render, sees } = await start(t)
+  await page.evaluate(
+    `window.working = fetch, window.fetch = () => Promise.reject(new Error('signed out')), 0`,
+  )
+  await render({ topic: 'chat' })
+  await sees(`[now.link.status, now.link.error, /signed out/.test(now.link.reason)]`, [
+    'connecting',
+    undefined,
+    true,
+  ])
+  await page.evaluate('window.fetch = working, 0')
+  await sees('[now.link.status, now.link.reason]', ['connected', undefined])
+})
+
 test.serial('a denied topic and a refused login show as errors', async (t) => {
   const { render, sees } = await start(t, ['--access', 'closed'])
   const errors =

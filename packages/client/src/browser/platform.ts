@@ -78,12 +78,12 @@ export function onReconnectHint(call: () => void): () => void {
 }
 
 const onEvent =
-  (name: string) =>
+  (name: string, isCaptured = false) =>
   (call: () => void): (() => void) => {
     if (typeof addEventListener === 'undefined') return () => undefined
-    addEventListener(name, call)
+    addEventListener(name, call, isCaptured)
     return () => {
-      removeEventListener(name, call)
+      removeEventListener(name, call, isCaptured)
     }
   }
 
@@ -92,6 +92,9 @@ export const onOffline = onEvent('offline')
 
 /** Calls back before a reload or navigation, after which the page runs no further task. Returns as above. */
 export const onPageHide = onEvent('pagehide')
+
+/** Calls back before the page is frozen. The event is the document's, and does not bubble. Returns as above. */
+export const onFreeze = onEvent('freeze', true)
 
 /**
  * The default server URLs. The first is the folder that `client.js` was loaded from, which a proxy may map to the

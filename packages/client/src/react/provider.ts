@@ -23,13 +23,20 @@ export interface ConnectionState {
   /** Undefined until the first login. */
   readonly connection: Connection | undefined
   readonly error: Error | undefined
+  /** While it is connecting or reconnecting: why the last attempt or connection has failed. */
+  readonly reason: string | undefined
 }
 
 interface Provided extends ConnectionState {
   readonly shared: SharedConnection
 }
 
-const connecting = { status: 'connecting', connection: undefined, error: undefined } as const
+const connecting = {
+  status: 'connecting',
+  connection: undefined,
+  error: undefined,
+  reason: undefined,
+} as const
 const Context = createContext<Provided | undefined>(undefined)
 
 /**
@@ -48,17 +55,25 @@ export function JwpProvider({ children, ...options }: JwpProviderProps): ReactEl
   useEffect(() => {
     const unmount = shared.mount()
     let isMounted = true
-    const show = (status: Provided['status'], connection?: Connection, error?: Error): void => {
-      const next = { shared, status, connection, error }
-      if (isMounted) setState((old) => (old.shared === shared && old.status === status ? old : next))
+    const show = (
+      status: Provided['status'],
+      connection?: Connection,
+      error?: Error,
+      reason?: string,
+    ): void => {
+      const next = { shared, status, connection, error, reason }
+      const isSame = (old: Provided): boolean =>
+        old.shared === shared && old.status === status && old.reason === reason
+      if (isMounted) setState((old) => (isSame(old) ? old : next))
     }
+    shared.onFailedAttempt = (reason) => show('connecting', undefined, undefined, reason)
     show('connecting')
     shared.get().then(
       (connection) => {
         show('connected', connection)
         connection
           .on('connected', () => show('connected', connection))
-          .on('disconnected', () => show('reconnecting', connection))
+          .on('disconnected', (_, reason) => show('reconnecting', connection, undefined, reason))
           .on('closed', (error) => show('closed', connection, error))
       },
       (error: Error) => show('closed', undefined, error),

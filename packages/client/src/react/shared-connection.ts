@@ -11,12 +11,14 @@ export class SharedConnection {
   #opening: Opening | undefined
   #mounts = 0
   #isClosed = false
+  /** Is told why an attempt before the first login has failed. */
+  onFailedAttempt: (reason: string) => void = () => undefined
 
   constructor(private readonly options: () => ConnectOptions) {}
 
   /** Connects at the first call, since a child's effect runs before its provider's. */
   get(): Promise<Connection> {
-    return (this.#opening ??= open(this.options())).promise
+    return (this.#opening ??= open(this.options(), (reason) => this.onFailedAttempt(reason))).promise
   }
 
   /** Before the first login, it keeps a copy, since the caller may reuse its object. */
@@ -43,9 +45,10 @@ export class SharedConnection {
   }
 }
 
-function open(options: ConnectOptions): Opening {
+function open(options: ConnectOptions, onFailedAttempt: (reason: string) => void): Opening {
   const aborter = new AbortController()
-  const connecting = connect({ withinMs: Infinity, ...options, signal: aborter.signal })
+  const listener = { [Symbol.for('jwp.failedAttempt')]: (_: unknown, info: string) => onFailedAttempt(info) }
+  const connecting = connect({ withinMs: Infinity, ...options, ...listener, signal: aborter.signal })
   const opening: Opening = { aborter, promise: connecting.then((opened) => (opening.connection = opened)) }
   return opening
 }

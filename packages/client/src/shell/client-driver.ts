@@ -16,8 +16,10 @@ import {
   nextTick,
   afterThisTurn,
   alarmClock,
+  backgroundTimeout,
   dialServer,
   dialTlsOf,
+  onFreeze,
   onOffline,
   onPageHide,
   onReconnectHint,
@@ -93,6 +95,13 @@ export class ClientDriver {
         this.#isLeaving = true
         this.handle({ type: 'leaving' })
         this.#flush()
+      }),
+      // A page in Chromium's back/forward cache keeps its socket, so its user would stay online. The timer runs only
+      // when the page is restored.
+      onFreeze(() => {
+        if (!this.#isLeaving || this.#connection === undefined) return
+        this.#disconnect()
+        backgroundTimeout(0, () => this.#lost())
       }),
     ]
   }

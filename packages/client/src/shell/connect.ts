@@ -7,6 +7,9 @@ import { startTimeout } from './deadline.js'
 import { connectDefaults } from './defaults.js'
 import { NotConnected } from './errors.js'
 
+/** The key of an unlisted option, with which the React provider hears `disconnected` before the first login. */
+const failedAttempt = Symbol.for('jwp.failedAttempt')
+
 /**
  * Connects and logs in. Resolves once online; from then on the connection reconnects automatically, without a deadline.
  *
@@ -65,6 +68,8 @@ function open(options: ConnectOptions, withinMs: number, tls?: ClientTls): Promi
     const lost: Parameters<typeof connection.on<'disconnected'>>[1] = (server, info) => {
       const at = server === undefined ? '' : `${server.hostname}:${server.port}`
       last = info.includes(at) ? info : `${at}: ${info}`
+      const onFailedAttempt = Reflect.get(options, failedAttempt) as typeof lost | undefined
+      onFailedAttempt?.(server, info)
     }
     const failed = (error: Error | undefined): void => {
       cancelTimeout()

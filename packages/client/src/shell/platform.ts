@@ -51,9 +51,10 @@ export const onReconnectHint =
   () =>
     undefined
 
-/** These two do nothing either. */
+/** These three do nothing either. */
 export const onOffline = onReconnectHint
 export const onPageHide = onReconnectHint
+export const onFreeze = onReconnectHint
 
 /** The default servers. Only browsers have any. */
 export const defaultServers = (_needsTls: boolean): readonly string[] => []
