@@ -5,7 +5,7 @@
 import type { Mutant } from './mutant.js'
 
 const everyHeirTakesOver = {
-  file: 'server/dist/core/replication/election/election.js',
+  file: 'server/dist/core/replication/election/default-election.js',
   from: 'isBetterPosition(answer.position, own)',
   to: '!wasHeir && isBetterPosition(answer.position, own)',
   breaks: 'I3 one order',
@@ -55,7 +55,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'after a brief outage, a server becomes root without waiting for the other servers to return',
-    file: 'server/dist/core/replication/election/election.js',
+    file: 'server/dist/core/replication/election/default-election.js',
     from: 'if (ageMs > waitMs)',
     to: 'if (allGone && freshAloneMs === 0 || ageMs > waitMs)',
     breaks: 'I3 one order',
@@ -70,7 +70,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'an empty server founds a cluster without waiting for its parent',
-    file: 'server/dist/core/replication/election/election.js',
+    file: 'server/dist/core/replication/election/default-election.js',
     from: ' + freshAloneMs;',
     to: ';',
     breaks: 'I3 one order',

@@ -5,7 +5,7 @@
  * position, or becomes root once it can account for all servers or the grace period ends; that takes two consecutive
  * polls with the same result. Meanwhile it queues messages and applies nothing.
  *
- * Who may become root is decided by `strict/takeover.ts`, or in the default mode by `election.ts`.
+ * Who may become root is decided by `strict/takeover.ts`, or in the default mode by `default-election.ts`.
  */
 import type { Address, ForeignMessage, LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
@@ -21,7 +21,7 @@ import type { Forks } from '../pipeline/forks.js'
 import type { Deadpool } from '../tree/deadpool.js'
 import type { RoleKeeper } from '../tree/role.js'
 import { isNotReady, type ConfiguredParent } from './configured-parent.js'
-import { judgePoll } from './election.js'
+import { judgePoll } from './default-election.js'
 import type { Founding } from './founding.js'
 import { JoinAttempts, type JoinAttemptsNeeds } from './join-attempts.js'
 import type { ParentChoice } from './parent-choice.js'

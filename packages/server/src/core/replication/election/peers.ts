@@ -8,7 +8,7 @@ import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import type { Log } from '../log/log.js'
-import type { Verdict } from './election.js'
+import type { Verdict } from './default-election.js'
 import { fingerprintOf, type Candidate, type PollAnswer } from './poll.js'
 import { isBetterPosition } from './position.js'
 

@@ -2,7 +2,7 @@
  * One round of asking all known servers whether they would accept us. Requests run in parallel: sequential ones would
  * stretch a root failover to seconds, long enough for a second crash to lose messages.
  *
- * This file only records the answers; `election.ts` evaluates them.
+ * This file only records the answers; the election evaluates them.
  */
 import type { Address, LinkId, Position, ServerMessageOf } from '@jwp/protocol'
 import { endpointKey } from '../links/endpoint-key.js'

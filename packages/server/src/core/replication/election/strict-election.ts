@@ -1,7 +1,7 @@
 /** What strict mode adds to an orphan's search. `strict/strict-mode.ts` implements it. */
 import type { Position } from '@jwp/protocol'
 import type { StrictJoin } from '@jwp/protocol/internal'
-import type { Verdict } from './election.js'
+import type { Verdict } from './default-election.js'
 import type { Candidate } from './poll.js'
 
 export interface StrictElection {
