@@ -53,7 +53,7 @@ class Fixture extends ComponentFixture {
           },
         },
         clusterLevel: this.clusterLevel,
-        levelGuard: { lets: () => true },
+        levelGuard: { childCanRead: () => true },
       }),
     )
     this.onChildLost = (child) => this.downlink.childLost(child)

@@ -178,14 +178,14 @@ test('a child is disconnected before it would receive an entry that it cannot re
       ...{ kind, body: bytes('{"level":2}'), publisher: asPublisherId('p'), n: 1 },
       ...{ epoch: term(1), timestamp: 1 },
     })
-  t.true(guard.lets(old, [run('activity')]))
-  t.true(guard.lets(other, [run('level')]))
+  t.true(guard.childCanRead(old, [run('activity')]))
+  t.true(guard.childCanRead(other, [run('level')]))
   outbox.take()
-  t.false(guard.lets(old, [run('activity'), run('level')]))
+  t.false(guard.childCanRead(old, [run('activity'), run('level')]))
   t.is(children.get(old), undefined)
   t.is(clusterLevel.now, 2, 'it is not taken again')
   const [said, closed] = outbox.take()
   t.like(said, { type: 'send', link: old, message: { type: 'AUTHENTICATION_FAIL', versions: [3, 3] } })
   t.like(closed, { type: 'close', link: old })
-  t.true(guard.lets(other, [run('level')]))
+  t.true(guard.childCanRead(other, [run('level')]))
 })

@@ -28,7 +28,7 @@ export const strictMutants: readonly Mutant[] = [
   {
     title: 'a child joins the in-sync set before it has all committed entries',
     file: `${folder}/strict/member-set.js`,
-    from: 'this.needs.commit.rankedLength',
+    from: 'Math.max(commit.index, commit.termStart)',
     to: '0',
     in: 'strict-processes',
   },

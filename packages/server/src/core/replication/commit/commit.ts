@@ -11,14 +11,14 @@ import type { InSyncChildren } from './in-sync-children.js'
 
 export interface CommitRule {
   /**
-   * Called at the end of each turn. Returns the index that may be committed, or 0 if this server is not the root.
+   * Called at the end of each turn. Returns the index that may be committed, or 0 if nothing may be.
    * @param stored the end of the log on our own disk
    */
   committable(stored: LogIndex): LogIndex
   /** A child is in sync once it has acknowledged this index. */
   readonly inSyncFrom: LogIndex
-  /** Whether a commit may be possible although the in-sync children have not acknowledged more. */
-  readonly mayCommitUnacknowledged: boolean
+  /** Whether to ask `committable` after every write to our disk, even of entries that no child has acknowledged. */
+  readonly rechecksWhenStored: boolean
   /** When waiting alone will allow a commit. */
   readonly commitsAtMs?: number | undefined
 }
@@ -93,7 +93,7 @@ export class Commit implements LogFollower {
   /** Our disk has stored more entries. */
   stored(): void {
     const { role, log, commitRule, turnChanges } = this.needs
-    if (role.isRoot && this.#index < (commitRule.mayCommitUnacknowledged ? log.last : this.#acknowledged()))
+    if (role.isRoot && this.#index < (commitRule.rechecksWhenStored ? log.last : this.#acknowledged()))
       turnChanges.noteTraffic()
   }
 

@@ -48,7 +48,7 @@ export class DefaultRule implements CommitRule {
     return this.needs.commit.index
   }
 
-  get mayCommitUnacknowledged(): boolean {
+  get rechecksWhenStored(): boolean {
     return this.needs.children.count === 0 || this.#isAlone || this.#hasOnlyWorkingDisk
   }
 

@@ -1,7 +1,7 @@
 /**
  * The stable index: every server in the tree has applied the log up to it. Each server reports its subtree's lowest
  * applied index, and the root broadcasts the minimum. Detached servers do not count; otherwise one dead server would
- * pin the log forever.
+ * pin the log forever. On the wire, this index is called `everywhere`.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
 import type { LogFollower } from '../log/log-follower.js'

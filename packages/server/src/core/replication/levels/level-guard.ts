@@ -49,7 +49,7 @@ export class LevelGuard implements TreeListener {
   }
 
   /** Whether the child's software is new enough to read these entries. If not, the child is disconnected. */
-  lets(link: LinkId, runs: readonly LogRun[]): boolean {
+  childCanRead(link: LinkId, runs: readonly LogRun[]): boolean {
     const { children, links, clusterLevel, platform } = this.needs
     const child = children.get(link)
     if (child === undefined || child.speaks >= newestLevel) return true

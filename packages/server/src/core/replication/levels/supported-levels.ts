@@ -1,6 +1,6 @@
 /**
- * The feature levels (`levels.ts`) that this tree's servers support, which decide who may join it. Reports carry them
- * up, and the root's aggregate comes down.
+ * The feature levels (`levels.ts` in `protocol`) that this tree's servers support, which decide who may join it.
+ * Reports carry them up, and the root's aggregate comes down. A server's highest level is `speaks` on the wire.
  */
 import { levelsOf, levelsTogether, newestLevel, whyApart, type TreeLevels } from '@jwp/protocol'
 import type { ClusterLevel } from './cluster-level.js'

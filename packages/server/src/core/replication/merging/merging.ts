@@ -3,7 +3,8 @@
  *
  * A merge works like any other reattachment. Roots find each other (`other-trees.ts`) and compare their logs
  * (`seniority.ts`). The losing (junior) root attaches to the winning (senior) one, truncates its log to the common
- * prefix, and resends the truncated entries once they have been checked (`quarantine.ts`, `revocations-first.ts`).
+ * prefix (`pipeline/truncation.ts`), and resends the truncated entries, except those that a ban or purge forbids
+ * (`revocations-first.ts`). Entries from an unrelated log must first pass the cluster's ACLs (`quarantine.ts`).
  */
 import type {
   Address,

@@ -80,7 +80,7 @@ export interface DownlinkNeeds extends Pick<Shared, 'options' | 'time' | 'turnBu
   readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly receipts: Pick<BatchReceipts, 'take'>
   readonly inSync: Pick<InSyncChildren, 'awaitAck'>
-  readonly levelGuard: Pick<LevelGuard, 'lets'>
+  readonly levelGuard: Pick<LevelGuard, 'childCanRead'>
 }
 
 export class Downlink implements TreeListener, LogFollower {
@@ -248,7 +248,7 @@ export class Downlink implements TreeListener, LogFollower {
     const { end } = this
     for (let left = batches; left > 0; left--) {
       const runs = this.#batchBetween(cursor.sent + 1, end, maxBytes)
-      if (!levelGuard.lets(cursor.link, runs)) return false
+      if (!levelGuard.childCanRead(cursor.link, runs)) return false
       const from = cursor.sent + 1
       cursor.sent += countOf(runs)
       if (cursor.sent >= end) cursor.window = undefined

@@ -1,7 +1,7 @@
 /**
  * All that the pipeline and joining know about forks: logs whose committed entries differ. A partition causes them in
  * the default mode, but in strict mode only `jwp promote` or a server with an unrelated log does. `merging/` implements
- * this, and nothing here has any effect while there is one log.
+ * this. Except for `keepsLog`, nothing here has any effect while there is one log.
  */
 import type {
   Address,

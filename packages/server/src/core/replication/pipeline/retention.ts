@@ -1,4 +1,7 @@
-/** Drops entries that every server has, once they exceed the retention's age or size limit. */
+/**
+ * Compacts the log: drops entries that every attached server has, once they exceed the retention's age or size limit. A
+ * server that needs them later gets a snapshot instead (`snapshot-parts.ts`).
+ */
 import type { LogIndex } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
@@ -167,7 +170,7 @@ export class Retention implements LogFollower {
     return { upTo: drop, isAll: true }
   }
 
-  /** Every server has the log up to this index. */
+  /** Every attached server has the log up to this index. */
   #droppableUpTo(): LogIndex {
     const { commit, stable, downlink } = this.needs
     return Math.min(stable.index, commit.applied, downlink.sentToAll())

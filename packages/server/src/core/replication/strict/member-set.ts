@@ -21,15 +21,15 @@ const checkEveryMs = 5_000
 export interface MemberSetNeeds extends Pick<Shared, 'options'> {
   readonly children: Pick<Children, 'all' | 'count' | 'takenSlots' | 'treeSize'>
   readonly inSync: InSyncChildren
-  readonly commit: Pick<Commit, 'index' | 'rankedLength' | 'termStart'>
+  readonly commit: Pick<Commit, 'index' | 'termStart'>
   readonly role: Pick<RoleKeeper, 'isDraining' | 'isRoot'>
   readonly minInSync: number
   readonly arbiter: Arbiter
 }
 
 export class MemberSet implements CommitRule {
-  /** A change of the record can allow a commit too. */
-  readonly mayCommitUnacknowledged = true
+  /** A root that is the only member waits for nothing but its disk. */
+  readonly rechecksWhenStored = true
   /** A record that we have asked the clock to write, and that it may already have written. */
   #pending: ClusterRecord | undefined
 
@@ -46,7 +46,8 @@ export class MemberSet implements CommitRule {
 
   /** A member must have the first entry of this term too. */
   get inSyncFrom(): LogIndex {
-    return this.needs.commit.rankedLength
+    const { commit } = this.needs
+    return Math.max(commit.index, commit.termStart)
   }
 
   /** Strict mode's commit rule. */

@@ -2,6 +2,9 @@
  * In strict mode, a server becomes root by writing the next term into the cluster record at the clock. The write is a
  * compare-and-set, so it is safe at any time. Polling the other servers beforehand only decides which one tries first,
  * and avoids replacing a root needlessly.
+ *
+ * Only a member may claim a term. The old root cannot commit without that member's acknowledgement (`member-set.ts`),
+ * and never gets it again, since a root refuses a server that has followed a later term (`joining/join-requests.ts`).
  */
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
@@ -101,7 +104,7 @@ export class Takeover {
     )?.key
     const why =
       arbiter.state.version === 0
-        ? this.#whyNotFound(candidates, own, ofPeers)
+        ? this.#whyNotCreateCluster(candidates, own, ofPeers)
         : this.#whyNotClaim(candidates, own)
     if (why === undefined) return { is: 'take-over', fingerprint: 'strict', allGone: false }
     const refusal = candidates.find(({ answer }) => answer.is === 'useless' && answer.why.includes(' '))
@@ -114,8 +117,8 @@ export class Takeover {
     const { arbiter, minInSync } = this.needs
     const { record, member } = arbiter
     if (record === undefined) return this.#begin(0, 0)
-    const others = record.members.filter((each) => each !== record.root.member || each === member)
-    const members = others.length >= minInSync ? others : record.members
+    const survivors = record.members.filter((each) => each !== record.root.member || each === member)
+    const members = survivors.length >= minInSync ? survivors : record.members
     arbiter.write(record.version, this.#recordOf(record, members))
   }
 
@@ -215,7 +218,7 @@ export class Takeover {
    * Why this server may not create a new strict cluster, or undefined if it may. Called only if its data folder has
    * never belonged to one.
    */
-  #whyNotFound(
+  #whyNotCreateCluster(
     candidates: readonly Candidate[],
     own: Position,
     ofPeers: Verdict | undefined,
