@@ -1,6 +1,6 @@
 /** Unit tests of `Truncation`: removing entries from the log, notifying components, and requeueing. */
 import test from 'ava'
-import { asPublisherId, EntryRun, type LogRun } from '@jwp/protocol'
+import { asPublisherId, EntryRun, LogRun } from '@jwp/protocol'
 import { Truncation } from '#dist/core/replication/pipeline/truncation.js'
 import {
   bytes,
@@ -9,6 +9,7 @@ import {
   namesIn,
   pending,
   pendingRun,
+  term,
 } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
@@ -135,6 +136,21 @@ test('a message counts as replaced only if it was truncated and its sequence num
   const ofOthers = never.queue.take(asPublisherId('b'), 2, 1)
   t.is(never.truncation.replaced(ofOthers, pendingRun('b', 2, 'other')), 0, 'it was never in the log')
   t.is(never.truncation.replaced([], pendingRun('a', 2, 'other')), 0)
+})
+
+test('a message that another server has accepted with other metadata does not count as replaced', (t) => {
+  const line = (meta: string, text: string): string =>
+    `{"command":"ACTIVITY_BROADCAST",${meta}"activity":{"text":"${text}"}}\n`
+  const truncated = LogRun.of({
+    ...pending('a', 2, line('"meta":{"ttl":9,"received":1},', 'hi')),
+    epoch: term(1),
+    timestamp: 1,
+  })
+  const replacedBy = (body: string): number =>
+    new Fixture().truncation.replaced([EntryRun.cut(truncated)], pendingRun('a', 2, body))
+  t.is(replacedBy(line('"meta":{"ttl":9,"received":25},', 'hi')), 0)
+  t.is(replacedBy(line('', 'hi')), 0)
+  t.is(replacedBy(line('"meta":{"ttl":9,"received":1},', 'ho')), 1)
 })
 
 test('once a truncated message has been logged again or declared lost, reusing its sequence number is not reported as replacing it', (t) => {

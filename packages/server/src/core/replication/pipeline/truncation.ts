@@ -2,7 +2,16 @@
  * Truncates the log and requeues the entries that the new root lacks. All healing is this one operation: attach,
  * truncate to the common prefix, resend.
  */
-import { countOf, EntryRun, epochNumber, noPublisher, type LogIndex, type LogRun } from '@jwp/protocol'
+import {
+  countOf,
+  EntryRun,
+  epochNumber,
+  hasMeta,
+  membersAt,
+  noPublisher,
+  type LogIndex,
+  type LogRun,
+} from '@jwp/protocol'
 import type { Effects } from '../../base/outbox.js'
 import type { Commit } from '../commit/commit.js'
 import type { LogFollower } from '../log/log-follower.js'
@@ -85,10 +94,15 @@ export class Truncation implements TreeListener {
     // The reverse case is no loss either: our log had the no-op, and the new log has the withdrawn message.
     for (const run of waiting)
       for (let k = 0; run.hadPlace && run.kind !== 'barrier' && k < run.count; k++)
-        if (!isSame(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++
+        if (!isSameMessage(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++
     if (count > 0) this.needs.projections.numbersReused(by.publisher)
     return count
   }
+}
+
+/** Ignores `meta`, in which two servers that accept the same message may differ, for example in its time of receipt. */
+function isSameMessage(a: Uint8Array, b: Uint8Array): boolean {
+  return hasMeta(a) || hasMeta(b) ? isSame(a.subarray(membersAt(a)), b.subarray(membersAt(b))) : isSame(a, b)
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
