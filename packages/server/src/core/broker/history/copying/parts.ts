@@ -62,7 +62,8 @@ export function exportLoggedPart(
     return undefined
   const fromTimestamp = Math.max(0, log.at(from + 1)!.timestamp - 1)
   const whole = { epoch, from, to, fromTimestamp, toTimestamp: log.at(to)!.timestamp }
-  return partOf(storedHistory, whole, loggedIn(needs, whole, omit))
+  // The history may already have rejected some of these messages, but the log still has them all.
+  return { ...partOf(storedHistory, whole, loggedIn(needs, whole, omit)), removed: [] }
 }
 
 /** @param scan the range's messages, newest first */
