@@ -78,6 +78,7 @@ export interface Observer {
   clientPassedOver?(client: ClientProcess, index: LogIndex, missed: number): void
   /** A plain client has got this text. */
   plainDelivered?(client: PlainClient, text: string): void
+  serverSendsMqtt?(server: ServerProcess, packets: readonly mqtt.ServerPacket[]): void
   serverRefuses?(server: ServerProcess, refusal: ServerEffectOf<'client-refused'>): void
   mqttSends?(client: MqttClient, packet: mqtt.ClientPacket): void
   mqttReceives?(client: MqttClient, packet: mqtt.ServerPacket): void
@@ -148,6 +149,7 @@ export class Observers {
   clientCannotTake = this.#hook('clientCannotTake')
   clientPassedOver = this.#hook('clientPassedOver')
   plainDelivered = this.#hook('plainDelivered')
+  serverSendsMqtt = this.#hook('serverSendsMqtt')
   serverRefuses = this.#hook('serverRefuses')
   mqttSends = this.#hook('mqttSends')
   mqttReceives = this.#hook('mqttReceives')

@@ -20,6 +20,7 @@ import {
   ServerCore,
   type GrowthOptions,
   type Limits,
+  type mqtt,
   type ServerEffect,
   type ServerEffectOf,
   type ServerEvent,
@@ -83,6 +84,7 @@ export interface ServerWatch {
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void
   serverGetsSnapshot(server: ServerProcess, index: LogIndex): void
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void
+  serverSendsMqtt(server: ServerProcess, packets: readonly mqtt.ServerPacket[]): void
   serverRefuses(server: ServerProcess, refusal: ServerEffectOf<'client-refused'>): void
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void
   serverAnswersOperator(server: ServerProcess, answer: OperatorAnswer): void
@@ -413,6 +415,7 @@ export class ServerProcess implements Listener {
         this.#clients.open.get(effect.client)?.writeLine(jsonForOneLine(effect.command))
         return
       case 'mqtt-send':
+        observers.serverSendsMqtt(this, effect.packets)
         return this.#clients.open.get(effect.client)?.writeLine(lineOf(effect.packets, this.#platform))
       // No simulated client subscribes to statistics.
       case 'mqtt-sample':
