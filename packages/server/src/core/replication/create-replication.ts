@@ -9,7 +9,7 @@ import { TreeListeners, type TreeListener } from './tree/tree-listener.js'
 export type Replication = ReturnType<typeof createReplication>
 
 export function createReplication(
-  shared: Shared & Pick<Surroundings, 'outbox'>,
+  shared: Pick<Surroundings, keyof Shared>,
   host: ReplicationHost,
   disk: { readonly log?: LogStore; readonly logCache?: LogCacheLimits } = {},
 ) {

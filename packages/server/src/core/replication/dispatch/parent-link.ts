@@ -1,6 +1,6 @@
 /** Dispatches messages from the parent. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { Attachment } from '../joining/attachment.js'
 import type { JoinRequests } from '../joining/join-requests.js'
 import type { Membership } from '../joining/membership.js'
@@ -14,9 +14,8 @@ import type { Deadpool } from '../tree/deadpool.js'
 import type { LostServers } from '../tree/lost-servers.js'
 import type { DispatchHost } from './host.js'
 
-export interface ParentLinkNeeds {
+export interface ParentLinkNeeds extends Pick<Shared, 'outbox'> {
   readonly host: Pick<DispatchHost, 'messages'>
-  readonly outbox: Effects<never>
   readonly deadpool: Pick<Deadpool, 'path'>
   readonly lostServers: Pick<LostServers, 'leaves'>
   readonly uplink: Pick<Uplink, 'held'>

@@ -1,14 +1,12 @@
 /** Makes this server the root of a new term. */
 import { epoch, LogRun, noPublisher } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Log } from '../log/log.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { Terms } from '../tree/terms.js'
 import type { BecameRoot, TreeListeners } from '../tree/tree-listener.js'
 
-export interface FoundingNeeds extends Pick<Shared, 'self' | 'time'> {
-  readonly outbox: Effects<never>
+export interface FoundingNeeds extends Pick<Shared, 'outbox' | 'self' | 'time'> {
   readonly log: Pick<Log, 'append' | 'lastEpoch' | 'lastEpochNumber' | 'lastTimestamp'>
   readonly role: Pick<RoleKeeper, 'found'>
   readonly terms: Pick<Terms, 'next' | 'saw'>

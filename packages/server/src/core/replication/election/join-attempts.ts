@@ -1,6 +1,5 @@
 /** One search's join requests, one at a time. A full server redirects a request to one of its children. */
 import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import type { LinkTable } from '../links/link-table.js'
@@ -20,8 +19,7 @@ interface Attempt {
 
 const maxRedirects = 16
 
-export interface JoinAttemptsNeeds extends Pick<Shared, 'time'> {
-  readonly outbox: Effects<never>
+export interface JoinAttemptsNeeds extends Pick<Shared, 'outbox' | 'time'> {
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
   readonly timers: Pick<Timers, 'graceMs'>
   readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs'>

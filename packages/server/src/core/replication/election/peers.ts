@@ -4,7 +4,6 @@
  * them. A server that is not on the list never founds one, since the peers do not ask it.
  */
 import { sameEndpoint, type Address, type Position } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import type { Log } from '../log/log.js'
@@ -17,8 +16,7 @@ const quietMs = 1_000
 /** How often the reason for waiting for the peers is logged again while it stays the same. */
 const repeatEveryMs = 60_000
 
-export interface PeersNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
-  readonly outbox: Effects<never>
+export interface PeersNeeds extends Pick<Shared, 'options' | 'outbox' | 'self' | 'time'> {
   readonly log: Pick<Log, 'last'>
 }
 

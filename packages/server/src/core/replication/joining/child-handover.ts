@@ -7,7 +7,6 @@
  * has stalled for so long that it may have been replaced.
  */
 import type { Address } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { InSyncChildren } from '../commit/in-sync-children.js'
@@ -24,8 +23,7 @@ import type { RoleKeeper } from '../tree/role.js'
 import type { Attachment } from './attachment.js'
 import type { Membership } from './membership.js'
 
-export interface ChildHandoverNeeds extends Pick<Shared, 'options' | 'time'> {
-  readonly outbox: Effects<never>
+export interface ChildHandoverNeeds extends Pick<Shared, 'options' | 'outbox' | 'time'> {
   readonly links: Pick<LinkTable, 'send'>
   readonly children: Pick<Children, 'all' | 'count' | 'drop'>
   readonly deadpool: Pick<Deadpool, 'path'>

@@ -20,7 +20,6 @@ import {
   type RefusalReason,
   type ServerMessageOf,
 } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { StableIndex } from '../commit/stable-index.js'
 import type { OwnPosition } from '../election/position.js'
@@ -63,8 +62,7 @@ type Decision =
   | { readonly ok: true; readonly rootLineage: Lineage; readonly hasRules: boolean | undefined }
   | { readonly ok: false; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'>; readonly apart?: string }
 
-export interface JoinRequestsNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
-  readonly outbox: Effects<never>
+export interface JoinRequestsNeeds extends Pick<Shared, 'options' | 'outbox' | 'self' | 'time'> {
   readonly host: Pick<JoiningHost, 'stamps'>
   readonly links: Pick<LinkTable, 'admit' | 'close' | 'get' | 'send'>
   readonly children: Pick<Children, 'add' | 'drop' | 'isFull' | 'named' | 'sample' | 'sendOneMoreBelow'>

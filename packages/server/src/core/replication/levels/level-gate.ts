@@ -5,7 +5,6 @@
  * is not enough: that server may just be restarting, or the upgrade may be rolled back.
  */
 import { levelOfKind, whyTooOld, type EntryKind, type LevelBody, type LogIndex } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { Log } from '../log/log.js'
@@ -26,8 +25,7 @@ const levelOf = (feature: Feature): number => (typeof feature === 'number' ? fea
 const steadyMs = 60_000
 const checkEveryMs = 1_000
 
-export interface LevelGateNeeds extends Pick<Shared, 'options' | 'time'> {
-  readonly outbox: Effects<never>
+export interface LevelGateNeeds extends Pick<Shared, 'options' | 'outbox' | 'time'> {
   readonly children: Pick<Children, 'treeSize'>
   readonly commit: Pick<Commit, 'index'>
   readonly clusterLevel: Pick<ClusterLevel, 'inLog' | 'now'>

@@ -3,7 +3,6 @@
  * link: the peer is faulty or hostile.
  */
 import type { ForeignMessage, LinkId, ServerMessage } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import { endpointKey } from './endpoint-key.js'
 import { versionRefusal, type ForeignServers } from './foreign-servers.js'
@@ -13,8 +12,7 @@ import type { Liveness } from './liveness.js'
 import type { RetryBudget } from './retry-budget.js'
 import { asSeenFrom } from './seen-addresses.js'
 
-export interface LinkRouterNeeds extends Pick<Shared, 'time' | 'turnChanges'> {
-  readonly outbox: Effects<never>
+export interface LinkRouterNeeds extends Pick<Shared, 'outbox' | 'time' | 'turnChanges'> {
   readonly links: Pick<LinkTable, 'close' | 'forget' | 'get'>
   readonly retry: Pick<RetryBudget, 'answered' | 'settled'>
   readonly liveness: Pick<Liveness, 'heard' | 'progressed' | 'replied' | 'tick' | 'nextDeadlineMs'>

@@ -16,7 +16,6 @@ import {
   type ServerMessageOf,
 } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import { latencyCapMs } from './latency-samples.js'
 import type { LinkTable, PeerLink } from './link-table.js'
@@ -46,8 +45,7 @@ const significantChange = 0.25
 /** The largest ratio between two round trips on a link that jitter can explain. Used to cap inflated measurements. */
 const plausibleFactor = 4
 
-export interface LivenessNeeds extends Pick<Shared, 'options' | 'time' | 'turnChanges'> {
-  readonly outbox: Effects<never>
+export interface LivenessNeeds extends Pick<Shared, 'options' | 'outbox' | 'time' | 'turnChanges'> {
   readonly links: Pick<LinkTable, 'all' | 'get' | 'send'>
   readonly timers: Pick<Timers, 'attachTimeoutMs'>
   /** Heartbeats carry the subtree's applied index up, and the whole tree's down. */

@@ -8,7 +8,6 @@ import {
   type ServerMessageOf,
 } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { JoinRequestBuilder } from '../election/join-request-builder.js'
 import type { Attachment } from '../joining/attachment.js'
@@ -47,8 +46,7 @@ interface Probe {
   namedBy: Address | undefined
 }
 
-export interface OtherTreesNeeds extends Pick<Shared, 'self' | 'time'> {
-  readonly outbox: Effects<never>
+export interface OtherTreesNeeds extends Pick<Shared, 'outbox' | 'self' | 'time'> {
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
   readonly timers: Pick<Timers, 'attachTimeoutMs' | 'probeEveryMs' | 'retryMs'>
   readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'timedOut'>

@@ -1,7 +1,7 @@
 /** Appends the log received from the parent, and acknowledges it. */
 import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
 import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
-import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { StabilityDemand } from '../commit/stability-demand.js'
 import type { StableIndex } from '../commit/stable-index.js'
@@ -19,8 +19,7 @@ import type { Forks } from './forks.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
 
-export interface LogIntakeNeeds {
-  readonly outbox: Effects<never>
+export interface LogIntakeNeeds extends Pick<Shared, 'outbox'> {
   readonly links: Pick<LinkTable, 'send'>
   readonly commit: Pick<Commit, 'learned'>
   readonly stable: Pick<StableIndex, 'moveTo'>

@@ -11,7 +11,6 @@ import {
   type ServerMessageOf,
   type SnapshotRows,
 } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { LogFollower } from '../log/log-follower.js'
 import type { LogProjections } from '../log/log-projection.js'
@@ -30,12 +29,11 @@ import type { Snapshot } from './snapshot-parts.js'
 import type { Truncation } from './truncation.js'
 import type { Uplink } from './uplink.js'
 
-export interface SnapshotInstallNeeds extends Pick<Shared, 'options' | 'self' | 'turnBudget'> {
+export interface SnapshotInstallNeeds extends Pick<Shared, 'options' | 'outbox' | 'self' | 'turnBudget'> {
   readonly host: Pick<
     PipelineHost,
     'cursors' | 'describeDropped' | 'expiredPublishers' | 'publishers' | 'tables'
   >
-  readonly outbox: Effects<never>
   readonly children: Pick<Children, 'all' | 'drop'>
   readonly deadpool: Pick<Deadpool, 'path'>
   readonly persistence: Pick<Persistence, 'restarted'>

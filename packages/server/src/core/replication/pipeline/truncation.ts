@@ -12,7 +12,7 @@ import {
   type LogIndex,
   type LogRun,
 } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
+import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { LogFollower } from '../log/log-follower.js'
 import type { LogProjections } from '../log/log-projection.js'
@@ -22,8 +22,7 @@ import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { Forks } from './forks.js'
 import type { PipelineHost } from './host.js'
 
-export interface TruncationNeeds {
-  readonly outbox: Effects<never>
+export interface TruncationNeeds extends Pick<Shared, 'outbox'> {
   readonly host: Pick<PipelineHost, 'conditions'>
   readonly commit: Pick<Commit, 'applied' | 'index'>
   readonly forks: Pick<Forks, 'beforeUndo' | 'requeued'>

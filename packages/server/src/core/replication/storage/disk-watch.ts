@@ -3,7 +3,6 @@
  * children until the disk has recovered, and hands over its own while the disk is slow. It does not exit, because a
  * fault of shared storage would then stop every server.
  */
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { Persistence } from './persistence.js'
@@ -14,8 +13,7 @@ import type { Persistence } from './persistence.js'
  */
 const steps = 4
 
-export interface DiskWatchNeeds extends Pick<Shared, 'options' | 'time'> {
-  readonly outbox: Effects<never>
+export interface DiskWatchNeeds extends Pick<Shared, 'options' | 'outbox' | 'time'> {
   readonly persistence: Pick<Persistence, 'waitingSinceMs'>
   readonly role: Pick<RoleKeeper, 'isDiskStalled'>
   readonly membership: { changed(): void }

@@ -4,7 +4,6 @@
  * for its whole subtree.
  */
 import type { Service } from '@jwp/protocol/internal'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { LinkTable } from '../links/link-table.js'
 import type { Timers } from '../links/timers.js'
@@ -15,8 +14,7 @@ import type { Arbiter } from './arbiter.js'
 /** Cap on the distinct reasons that are logged during one outage. */
 const maxReported = 8
 
-export interface AvailabilityNeeds extends Pick<Shared, 'options' | 'time' | 'turnChanges'> {
-  readonly outbox: Effects<never>
+export interface AvailabilityNeeds extends Pick<Shared, 'options' | 'outbox' | 'time' | 'turnChanges'> {
   readonly links: Pick<LinkTable, 'lostHeardMs'>
   readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs' | 'pollMinMs'>
   readonly children: Pick<Children, 'count'>

@@ -2,7 +2,6 @@
 import { epochNumber, serverNameOf, type LogIndex, type Position, type ServerMessageOf } from '@jwp/protocol'
 import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { Founding } from '../election/founding.js'
@@ -39,8 +38,7 @@ type ComponentNeeds = ArbiterNeeds &
 
 export type StrictModeNeeds = OwnNeeds & Omit<ComponentNeeds, 'arbiter' | 'members' | 'rootHasFreeSlot'>
 
-interface OwnNeeds extends Pick<Shared, 'turnChanges'> {
-  readonly outbox: Effects<never>
+interface OwnNeeds extends Pick<Shared, 'outbox' | 'turnChanges'> {
   readonly children: Pick<Children, 'all' | 'count' | 'drop' | 'treeSize'>
   readonly deadpool: Pick<Deadpool, 'path'>
   readonly commit: Pick<Commit, 'index'>

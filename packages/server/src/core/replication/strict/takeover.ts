@@ -8,7 +8,6 @@
  */
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Verdict } from '../election/default-election.js'
 import type { Candidate } from '../election/poll.js'
@@ -27,8 +26,7 @@ import type { Arbiter } from './arbiter.js'
  */
 const lostRecordGap = 100_000
 
-export interface TakeoverNeeds extends Pick<Shared, 'options' | 'platform' | 'self' | 'time'> {
-  readonly outbox: Effects<never>
+export interface TakeoverNeeds extends Pick<Shared, 'options' | 'outbox' | 'platform' | 'self' | 'time'> {
   readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs'>
   readonly children: Pick<Children, 'treeSize'>
   readonly deadpool: Pick<Deadpool, 'contacts' | 'heardOf'>

@@ -7,7 +7,6 @@
  */
 import { unixMsOfTimestamp, type LogRun, type PublisherId, type Timestamp } from '@jwp/protocol'
 import { numberAt, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Log } from '../log/log.js'
 
@@ -28,8 +27,7 @@ export interface Times {
   readonly logMs: number | undefined
 }
 
-export interface WallClockNeeds extends Pick<Shared, 'self' | 'time'> {
-  readonly outbox: Effects<never>
+export interface WallClockNeeds extends Pick<Shared, 'outbox' | 'self' | 'time'> {
   readonly log: Pick<Log, 'lastTimestamp'>
 }
 

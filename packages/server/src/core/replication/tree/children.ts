@@ -1,6 +1,5 @@
 /** This server's children and their reported subtrees. No other component modifies either. */
 import { levelsOf, maxSampledMembers, type Address, type LinkId, type TreeLevels } from '@jwp/protocol'
-import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { LinkTable } from '../links/link-table.js'
 import type { Child } from './child.js'
@@ -20,8 +19,7 @@ export interface Subtree {
   readonly levels: TreeLevels
 }
 
-export interface ChildrenNeeds extends Pick<Shared, 'options' | 'self'> {
-  readonly outbox: Effects<never>
+export interface ChildrenNeeds extends Pick<Shared, 'options' | 'outbox' | 'self'> {
   readonly links: Pick<LinkTable, 'close'>
   readonly treeListeners: Required<Pick<TreeListener, 'childLost'>>
 }
