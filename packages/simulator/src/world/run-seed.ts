@@ -83,11 +83,16 @@ function worldOf(plan: WorldPlan, platform: Platform): { judge: Judge; world: Wo
 
 /**
  * The time limit for recovery after the faults. It is doubled if the only ones still behind are clients with a
- * flow-control window of 4, since they read only four messages per round trip, however fast the cluster is.
+ * flow-control window of 4, since they read only four messages per round trip, however fast the cluster is. The
+ * same goes for a client that withholds acknowledgements: each SUBSCRIBE repeats its retained values, which then wait
+ * for its window to grow.
  */
 function recoveryLimitMs(world: World): number {
-  const { clients, healWithinMs } = world.plan
-  const slowReaders = clients.filter(({ window }) => window === 4).map(({ name }) => name)
+  const { clients, mqttClients = [], healWithinMs } = world.plan
+  const slowReaders = [
+    ...clients.filter(({ window }) => window === 4),
+    ...mqttClients.filter(({ withholds }) => withholds === true),
+  ].map(({ name }) => name)
   const onlyTheyLag =
     whyNotConverged(world) !== undefined && whyNotConverged(world, slowReaders) === undefined
   return onlyTheyLag ? 2 * healWithinMs : healWithinMs

@@ -67,7 +67,7 @@ function whyClientsWait(world: World, root: ServerProcess, ignored: readonly str
     if (why !== undefined) return `${member.username} ${why}`
   }
   for (const client of world.mqttClients) {
-    const why = client.whyWaiting()
+    const why = ignored.includes(client.plan.name) ? undefined : client.whyWaiting()
     if (why !== undefined) return `${client.plan.name} ${why}`
   }
   let last = lastIndex
