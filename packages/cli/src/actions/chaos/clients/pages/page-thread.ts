@@ -17,7 +17,8 @@ class PageSocket extends WebSocket {
 
 /** Imitates a page opened from a file, which has no origin server. */
 const location = { protocol: 'file:', hostname: '', port: '' }
-Object.assign(globalThis, { WebSocket: PageSocket, location, addEventListener: () => undefined })
+const events = { addEventListener: () => undefined, removeEventListener: () => undefined }
+Object.assign(globalThis, { WebSocket: PageSocket, location, ...events })
 
 const library = (await import(import.meta.resolve('@jwp/client/client.js'))) as typeof import('@jwp/client')
 const open = connectorFor(library.connect)
