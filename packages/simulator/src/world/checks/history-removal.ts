@@ -150,7 +150,7 @@ export class HistoryRemoval extends Checker {
       return beyondCounts([...messages, ...policies], topic).has(key)
     }
     return (
-      entries.some(({ kind }, k) => kind === 'policy' && beyondCounts(entries.slice(0, k), topic).has(key)) ||
+      this.run.shadow.beforePolicies.some((before) => beyondCounts(before, topic).has(key)) ||
       changes.some(exceededOnItsSide)
     )
   }

@@ -61,6 +61,8 @@ export class LogShadow implements Observer {
   readonly loggedAgain = new Set<string>()
   /** The policy changes and purges of all terms, including those that a merge has skipped or that died with a log. */
   readonly policyChanges: ShadowEntry[] = []
+  /** For each policy change, the log before it, even if a merge has since discarded that branch. */
+  readonly beforePolicies: ShadowEntry[][] = []
   /** The ACL changes of all terms, each with its index. */
   readonly accessChanges: (readonly [number, ShadowEntry])[] = []
   /**
@@ -203,6 +205,7 @@ export class LogShadow implements Observer {
     if (known === undefined && (entry.kind === 'policy' || entry.kind === 'purge'))
       this.policyChanges.push(entry)
     if (known === undefined) {
+      if (entry.kind === 'policy') this.beforePolicies.push([...log.entries])
       if (entry.kind === 'access' || entry.kind === 'rule') this.accessChanges.push([index, entry])
       this.#written.set(place, entry)
       this.onNewEntry?.(key)
