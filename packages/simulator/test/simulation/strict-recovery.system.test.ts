@@ -15,6 +15,11 @@ const serverOf = (i: number, remote: string | undefined): ServerPlan => ({
   disk: true,
 })
 
+type Request =
+  | { type: 'promote' }
+  | { type: 'drain'; isOn: boolean }
+  | { type: 'change-retention'; change: { does: 'purge'; filter: string; by: string } }
+
 const drain = { type: 'drain', isOn: true } as const
 
 class Cluster {
@@ -58,7 +63,7 @@ class Cluster {
     return this.world.network.cut((from, to) => parts(from, to) || parts(to, from))
   }
 
-  ask(name: string, input: { type: 'promote' } | { type: 'drain'; isOn: boolean }): string | undefined {
+  ask(name: string, input: Request): string | undefined {
     const request = this.#answers.size + 1
     this.world.server(name)!.receive({ ...input, request })
     this.world.advanceUntil(() => this.#answers.has(request), 5_000, 5)
@@ -70,11 +75,11 @@ class Cluster {
     return this.ask(name, { type: 'promote' })
   }
 
-  /** The texts of the increments that this server has published. */
-  published(name: string): string[] {
+  /** The texts of the messages on this topic in the server's log. */
+  published(name: string, on = 'counter'): string[] {
     return [...this.world.server(name)!.core.backup()]
       .flatMap((message) => (message.type === 'LOG' ? message.runs : []))
-      .filter(({ topic }) => topic === 'counter')
+      .filter(({ topic }) => topic === on)
       .flatMap((run) => Array.from({ length: run.count }, (_, k) => nodePlatform.decodeUtf8(run.bodyAt(k))))
       .map((line) => /"text":"([^"]+)"/.exec(line)![1]!)
   }
@@ -201,6 +206,39 @@ test('after a forced promotion, a successful compare-and-set that may be uncommi
     .map(({ value }) => value)
   t.is(new Set(values).size, values.length)
 })
+
+for (const purger of ['s0', 's2'])
+  test(`messages that ${purger} has purged stay purged when their servers rejoin the promoted s2`, (t) => {
+    const cluster = new Cluster(3)
+    const { world } = cluster
+    const purgeAt = (name: string): void => {
+      const change = { does: 'purge', filter: 'chat', by: 'operator' } as const
+      if (name === purger) t.is(cluster.ask(name, { type: 'change-retention', change }), 'done')
+    }
+    cluster.crash('s2')
+    world.advance(3_000)
+    const client = world.startClient({
+      ...{ name: 'c0', servers: ['s0'], startAtMs: 0, ackLevel: 'logged', publishEveryMs: 50 },
+      topics: { subscribe: [], publishTo: ['chat', 'news'], changes: [] },
+    })
+    world.advance(2_000)
+    client.crash()
+    world.advance(1_000)
+    const news = cluster.published('s0', 'news')
+    t.true(news.length > 5 && cluster.published('s0', 'chat').length > 5)
+    purgeAt('s0')
+    world.advance(1_000)
+    cluster.crash('s0', 's1')
+    world.startAgain('s2')
+    t.is(cluster.promote('s2'), 'done')
+    world.addServer(serverOf(3, 's2'))
+    world.advance(3_000)
+    purgeAt('s2')
+    for (const name of ['s0', 's1']) world.startAgain(name)
+    world.advance(10_000)
+    t.deepEqual(cluster.published('s2', 'news'), news)
+    t.deepEqual(cluster.published('s2', 'chat'), [])
+  })
 
 for (const name of ['s0', 's2'])
   for (const fault of ['is down', 'has lost the record'])

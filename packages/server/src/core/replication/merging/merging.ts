@@ -95,8 +95,7 @@ export class Merging implements Forks {
   }
 
   #revoked(after?: LogIndex): Pick<Authenticate, 'revoked'> {
-    const { options, host } = this.needs
-    const revoked = options.strict === undefined ? host.mergeScreen.latest(after) : undefined
+    const revoked = this.needs.host.mergeScreen.latest(after)
     return revoked === undefined ? {} : { revoked }
   }
 

@@ -33,7 +33,7 @@ import type { Quarantine } from './quarantine.js'
 /** The most truncations whose revocations are remembered, if the server never catches up between them. */
 const maxRecords = 8
 
-export interface RevocationsFirstNeeds extends Pick<Shared, 'options' | 'time'> {
+export interface RevocationsFirstNeeds extends Pick<Shared, 'time'> {
   readonly host: Pick<MergeHost, 'finishedJobs' | 'mergeScreen' | 'tables'>
   readonly commit: Pick<Commit, 'applied'>
   readonly ownEntries: Pick<OwnEntries, 'apart'>
@@ -75,13 +75,12 @@ export class RevocationsFirst implements TreeListener {
 
   /** Call before the applied entries after `end` are truncated, or replaced by a snapshot. */
   remember(end: LogIndex): void {
-    const { host, options, quarantine } = this.needs
+    const { host, quarantine } = this.needs
     // An unrelated log has no say in the cluster's rights.
     if (quarantine.isOn) return
     this.#forgetLogged()
     const record = host.tables.revocations()
     if (record !== undefined) this.#records = [...this.#records, record].slice(-maxRecords)
-    if (options.strict !== undefined) return
     const { common = end, runs = [] } = this.#branch ?? {}
     this.#branch = { common: Math.min(common, end), runs, ownScreen: host.mergeScreen.ofOwnSide(end) }
   }
