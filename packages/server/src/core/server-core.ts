@@ -266,7 +266,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'clock-elsewhere':
         return components.sequencer.elsewhere(input)
       case 'record-answered':
-        return components.strict?.answered(input)
+        return components.strict?.recordAnswered(input)
       case 'promote':
         if (components.strict !== undefined) return components.strict.promote(input.request)
         return components.outbox.push({ type: 'answer-operator', request: input.request, info: notStrict })

@@ -97,7 +97,7 @@ export class Commit implements LogFollower {
       turnChanges.noteTraffic()
   }
 
-  /** The highest index on all in-sync children and on our own disk. */
+  /** The highest index on all in-sync children and on our own disk. It only decides whether a turn is needed. */
   #acknowledged(): LogIndex {
     const { inSync, persistence } = this.needs
     return Math.min(inSync.acknowledgedByAll() ?? 0, persistence.storedIndex)

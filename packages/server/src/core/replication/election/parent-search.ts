@@ -1,9 +1,10 @@
 /**
  * An orphan's search for a parent.
  *
- * It polls all known servers and attaches to one that has a root. Otherwise it defers to an orphan with a better
- * position, or becomes root once it can account for all servers or the grace period ends; that takes two consecutive
- * polls with the same result. Meanwhile it queues messages and applies nothing.
+ * It polls its former ancestors, the root's heirs, its configured servers and its other contacts, but no descendant,
+ * and attaches to one that has a root (`parent-choice.ts`). Otherwise it defers to an orphan with a better position, or
+ * becomes root once it can account for all servers or the grace period ends; that takes two consecutive polls with the
+ * same result. Meanwhile it queues messages and applies nothing.
  *
  * Who may become root is decided by `strict/takeover.ts`, or in the default mode by `default-election.ts`.
  */

@@ -21,7 +21,7 @@ export class Polling {
 
   constructor(private readonly needs: PollingNeeds) {}
 
-  /** Dials all known servers but `except`. */
+  /** Dials the deadpool's candidates, apart from `except`. */
   start(except: Address | undefined, isFirst: boolean): Poll {
     const { deadpool, links, time } = this.needs
     const poll = new Poll(time.nowMs, isFirst)

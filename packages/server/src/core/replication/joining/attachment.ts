@@ -34,7 +34,7 @@ export interface AttachmentNeeds extends Pick<Shared, 'options' | 'self' | 'time
   readonly terms: Pick<Terms, 'saw'>
   readonly clocks: Pick<ClockChoice, 'learn'>
   readonly treeListeners: Pick<TreeListeners, 'parentFound' | 'parentLost'>
-  readonly strict?: Pick<StrictJoining, 'join' | 'learned' | 'wouldLose'> | undefined
+  readonly strict?: Pick<StrictJoining, 'join' | 'learned' | 'wouldLoseCommitted'> | undefined
   readonly topology: Pick<Topology, 'announce'>
   readonly joinRequests: Pick<JoinRequests, 'orphaned'>
 }
@@ -66,7 +66,7 @@ export class Attachment {
     }
     // Find the common prefix with the root's log, not the parent's, since the parent may merely lag.
     const common = log.commonWith(answer.rootLineage)
-    if (strict?.wouldLose(answer, common) === true) {
+    if (strict?.wouldLoseCommitted(answer, common) === true) {
       const info = `stopped: the root lacks committed entries after index ${common}. A data directory or the clock's record was rolled back. Keep this server's data: stop the other servers, start it, and run "jwp promote ${self.address.name} --accept-loss"`
       return outbox.push({ type: 'stop', exitCode: 1, info })
     }
@@ -107,6 +107,7 @@ export class Attachment {
   }
 
   /**
+   * Starts the search for a new parent, when the link to the old one has closed or missed its heartbeats.
    * @param left the parent's address, if it sent LEAVE
    * @param first a server to try before any poll
    */

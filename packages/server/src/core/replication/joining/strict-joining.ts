@@ -11,7 +11,7 @@ export interface StrictJoining extends Pick<StrictElection, 'join'> {
   /** Another server of the cluster has followed this term. */
   sawTerm(term: number): void
   /** Whether attaching would truncate committed entries, other than by an operator's decision. */
-  wouldLose(answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>, common: LogIndex): boolean
+  wouldLoseCommitted(answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>, common: LogIndex): boolean
 }
 
 type Mode = Pick<StrictJoin, 'cluster'> | undefined

@@ -1,5 +1,6 @@
 /**
- * Assigns log indexes. Only the root does, since two servers would choose different orders.
+ * Gives entries their timestamps and appends them to the log, where an entry's position is its index. Only the root
+ * does, since two servers would choose different orders.
  *
  * A publisher's entries are ready if they directly follow its last number in the log; those behind a gap wait.
  *

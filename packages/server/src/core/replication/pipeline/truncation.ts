@@ -1,6 +1,7 @@
 /**
  * Truncates the log and requeues the entries that the new root lacks. All healing is this one operation: attach,
- * truncate to the common prefix, resend.
+ * truncate to the common prefix, resend (`resendAll` in `uplink.ts`). A strict server does not attach, but stops, if it
+ * would lose entries that were committed since the last `jwp promote`.
  */
 import {
   countOf,

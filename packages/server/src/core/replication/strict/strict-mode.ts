@@ -1,4 +1,7 @@
-/** Strict mode (docs/internals/strict-mode.md): connects its components to the tree. */
+/**
+ * Strict mode (docs/internals/strict-mode.md). Begins a term that the clock has granted, steps down for a later one, and
+ * passes tree changes to its components.
+ */
 import { epochNumber, serverNameOf, type LogIndex, type Position, type ServerMessageOf } from '@jwp/protocol'
 import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
@@ -132,7 +135,7 @@ export class StrictMode implements TreeListener, StrictElection, StrictJoining {
     this.arbiter.follow(term)
   }
 
-  wouldLose({ strict }: ServerMessageOf<'AUTHENTICATION_SUCCESS'>, common: LogIndex): boolean {
+  wouldLoseCommitted({ strict }: ServerMessageOf<'AUTHENTICATION_SUCCESS'>, common: LogIndex): boolean {
     const { commit, log } = this.needs
     if (common >= commit.index || this.arbiter.cluster === undefined) return false
     return epochNumber(log.epochAt(commit.index)!) >= strict!.record.promotedTerm
@@ -169,7 +172,7 @@ export class StrictMode implements TreeListener, StrictElection, StrictJoining {
     this.blockedRoot.reset()
   }
 
-  answered(answer: RecordAnswer): void {
+  recordAnswered(answer: RecordAnswer): void {
     const { role, search, founding, childHandover } = this.needs
     const { term } = this.arbiter.state
     const wasAsking = this.arbiter.nextDeadlineMs() !== undefined

@@ -4,7 +4,8 @@
  * and avoids replacing a root needlessly.
  *
  * Only a member may claim a term. The old root cannot commit without that member's acknowledgement (`member-set.ts`),
- * and never gets it again, since a root refuses a server that has followed a later term (`joining/join-requests.ts`).
+ * and never gets it again, since no server admits one that has followed a later term than its root's (`hasLaterTerm` in
+ * `joining/join-requests.ts`). A root that learns of a later term steps down (`strict-mode.ts`).
  */
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
@@ -110,7 +111,7 @@ export class Takeover {
     return { is: 'wait', why }
   }
 
-  /** Asks the clock for the next term. Called after two polls have allowed a takeover. */
+  /** Asks the clock for the next term, after two polls have allowed it. `StrictMode.recordAnswered` begins that term. */
   claim(): void {
     const { arbiter, minInSync } = this.needs
     const { record, member } = arbiter

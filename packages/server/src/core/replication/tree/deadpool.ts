@@ -135,7 +135,7 @@ export class Deadpool implements TreeListener, TreeShape {
 
   /**
    * The servers to ask when searching for a parent, without duplicates: ancestors, the root's successors, the
-   * configured parent and peers, and other known servers.
+   * configured parent and peers, and other known servers, except this server's descendants.
    */
   candidates(): Address[] {
     const remote = this.needs.options.remote
