@@ -1,9 +1,10 @@
 /** Disaster recovery: a new cluster continues from a backup file, and servers of the old cluster cannot join it. */
 import { once } from 'node:events'
-import { rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, register, type Connection } from '@jwp/client'
 import { timestampAtUnixMs } from '@jwp/protocol'
+import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 
@@ -93,4 +94,23 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
   const { argv } = cluster.server('a')
   const joining = ['-rh', 'localhost', '-rp', String(cluster.server('r').port), '-s', 'rrr']
   t.regex(await jwp(...argv, ...joining), /^4 [^]*one cluster was restored from a backup/)
+})
+
+test('a server that has lost its disk and not yet rejoined does not replace a backup with an empty one', async (t) => {
+  const cluster = new RealCluster(t)
+  const [port, absent] = [await cluster.portFor('a'), await cluster.portFor('b')]
+  const peers = `localhost:${port},localhost:${absent}`
+  const argv = ['server', '-lp', String(port), '-ms', 'aaa', '--peers', peers]
+  cluster.servers.set('a', cluster.start('a', port, argv))
+  await eventually('it listens', async () => (await cluster.status('a')) !== undefined)
+  const file = join(cluster.folder, 'backup.jwp')
+  writeFileSync(file, 'last night')
+  await Promise.all(
+    [[], ['--allow-stale']].map(async (flags, k) => {
+      const command = cluster.start(`backup${k}`, 0, ['backup', file, '-rp', String(port), ...flags])
+      t.is(await command.ended, 1)
+      t.regex(command.printed(), /has no data[^]*another server/)
+    }),
+  )
+  t.is(readFileSync(file, 'utf8'), 'last night')
 })

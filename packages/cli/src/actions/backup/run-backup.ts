@@ -24,7 +24,7 @@ import { print } from '../../shared/terminal/print.js'
 const [retryForMs, retryEveryMs] = [10_000, 500]
 
 async function requestBackup(place: OperatorTarget, allowsStale: boolean): Promise<IncomingMessage> {
-  const advice = 'use another server (--server), or if none commits, a new file and --allow-stale'
+  const advice = `use another server (--server)${allowsStale ? '' : ', or if none commits, a new file and --allow-stale'}`
   for (const untilMs = performance.now() + retryForMs; ; await sleep(retryEveryMs))
     try {
       return await operatorStream(place, allowsStale ? '/backup?allow-stale' : '/backup', 'jwp backup', {

@@ -12,6 +12,9 @@ const stallLimitMs = 120_000
 export const backupRoute = ({ core }: OperatorServer): OperatorRoute => ({
   path: '/backup',
   stream: (query, response) => {
+    // Every root's log has at least its marker entry.
+    if (core().inspect().lastIndex === 0)
+      return refuse(response, 503, `${core().status().name} has no data, and has yet to join its cluster`)
     const why = query.has('allow-stale') ? undefined : core().whyStale()
     if (why !== undefined) return refuse(response, 503, `this server's data may be stale: ${why}`)
     const about = aboutBackupOf(core().status(), core().figures(), Date.now())
