@@ -69,6 +69,7 @@ const idle = {
   'server/dist/core/broker/groups/group-changes': 'GroupChanges',
   'server/dist/core/broker/groups/group-reports': 'GroupReports',
   'server/dist/core/broker/placement/provisioning': 'Provisioning',
+  'server/dist/core/broker/screening/merge-screen': 'MergeScreen',
   'server/dist/core/broker/delivery/pages': 'Pages',
   'server/dist/core/broker/mqtt-sessions/session-deadlines': 'SessionDeadlines',
   'server/dist/core/broker/mqtt-sessions/persistent-sessions': 'PersistentSessions',
