@@ -1,7 +1,7 @@
 /** The rehearsal's operator, who works from a laptop through HAProxy, as the manual describes. */
-import { randomBytes } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { newestLevel } from '@jwp/protocol'
 import { stringify } from 'yaml'
 import { caFile, publicName } from '#support/reference/credentials.js'
 import type { JwpDeployment } from '#support/reference/deployment.js'
@@ -15,14 +15,7 @@ const jwpFile = inCheckout('packages/cli/bin/jwp.js')
 /** The operator API takes bodies of up to 16 KiB. */
 const firmwareChunkBytes = 16_000
 
-interface Account {
-  readonly username: string
-  readonly password: string
-}
-
 export class Operator {
-  /** A server of the previous release relays no command, so commands then run on a server's host. */
-  hasOldServers = false
   #laptop!: Host
   #chores = 0
 
@@ -41,21 +34,24 @@ export class Operator {
     await this.#laptop.run(['jwp', 'context', 'add', 'prod', ...address, '--operator-token-file', token])
     await this.#laptop.run(['jwp', 'context', 'use', 'prod'])
     const names = [...Object.values(users).flat(), ...deviceNames(devices)]
-    if (this.hasOldServers) await this.#addSingly(names)
-    else {
-      const list = this.#laptop.configure('users.txt', names.join('\n'))
-      await this.#laptop.shell(`jwp users add --from ${list} --json >'${this.passwordsFile}'`)
-    }
+    const list = this.#laptop.configure('users.txt', names.join('\n'))
+    await this.#laptop.shell(`jwp users add --from ${list} --json >'${this.passwordsFile}'`)
     await this.#applyAcl([])
     for (const filter of ['socket.io/#', 'tenant/#'])
       await this.run('retention', 'set', filter, '--age', '5min')
   }
 
   run(...argv: string[]): Promise<string> {
-    const { jwp, site } = this.deployment
-    return this.hasOldServers
-      ? jwp.operateWith(jwpFile, site.alpha, ...argv)
-      : this.#laptop.run(['jwp', ...argv])
+    return this.#laptop.run(['jwp', ...argv])
+  }
+
+  /** Raises the feature level, if the new release has a higher one. */
+  async raiseLevel(): Promise<void> {
+    try {
+      await this.run('level', String(newestLevel))
+    } catch (error) {
+      if (!(error as Error).message.includes(`already at feature level ${newestLevel}`)) throw error
+    }
   }
 
   /** The users who are connected to this server. */
@@ -77,8 +73,7 @@ export class Operator {
   /** Resolves when the server has exited. A strict cluster keeps it during a failover, and advises another try. */
   async drain(host: Host, tries = 3): Promise<void> {
     try {
-      if (this.hasOldServers) await this.deployment.jwp.operateWith(jwpFile, host, 'drain', '--exit')
-      else await this.run('drain', host.name, '--exit')
+      await this.run('drain', host.name, '--exit')
     } catch (error) {
       if (tries === 1 || !(error as Error).message.includes('repeat this command')) throw error
       await this.deployment.jwp.untilOneTree()
@@ -139,37 +134,5 @@ export class Operator {
         await program.untilPrinted('reloaded the certificate')
       }
     }
-  }
-
-  /** Sets each device's password again, as the upgrade guide advises. That disconnects the devices one by one. */
-  async declarePasswordsRandom(devices: number): Promise<void> {
-    const names = new Set(deviceNames(devices))
-    const accounts = JSON.parse(readFileSync(this.passwordsFile, 'utf8')) as Account[]
-    const ofDevices = accounts.filter(({ username }) => names.has(username))
-    await this.#changeAccounts(ofDevices, { does: 'passwd', isRandom: true }, ['--rate', '25/s'])
-  }
-
-  /** The previous release has no bulk form. */
-  async #addSingly(names: readonly string[]): Promise<void> {
-    const accounts = names.map((username) => ({ username, password: randomBytes(16).toString('hex') }))
-    await this.#changeAccounts(accounts, { does: 'add' }, ['--parallel', '--parallel-max', '4'])
-    writeFileSync(this.passwordsFile, JSON.stringify(accounts))
-  }
-
-  /** @param pace curl's options for the number of requests at a time */
-  async #changeAccounts(
-    accounts: readonly Account[],
-    change: object,
-    pace: readonly string[],
-  ): Promise<void> {
-    const { alpha, credentials } = this.deployment.site
-    const requests = accounts.map(({ username, password: secret }) =>
-      [
-        `url = "https://alpha:3781/users"\ncacert = "${caFile}"\noauth2-bearer = "${credentials.operatorToken}"\nfail`,
-        `data = ${JSON.stringify(JSON.stringify({ ...change, username, secret }))}\n`,
-      ].join('\n'),
-    )
-    const file = alpha.configure('users.curl', requests.join('next\n'))
-    await alpha.run(['curl', '--silent', '--show-error', '--fail-early', ...pace, '--config', file])
   }
 }

@@ -3,7 +3,6 @@ import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { MachineWatch } from '@jwp/cli/dist/actions/chaos/fleet/machine-watch.js'
-import { newestLevel } from '@jwp/protocol'
 import { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'
 import { buildOf, releases } from '#support/releases.js'
@@ -17,7 +16,7 @@ import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './r
 import { trendFromMinutes, Sampler, type Sample } from './samples.js'
 import { takeScreenshots } from './screenshots.js'
 import { drawFaults, type PlannedFault } from './schedule.js'
-import { startSteeredHaproxy, steer } from './steering.js'
+import { steer } from './steering.js'
 
 const retentionMs = 30_000
 /** The log has room for the fleet's reconnections and its traffic during a `long-partition`. */
@@ -28,8 +27,6 @@ const faultEveryMs = 60_000
 const restMs = 20_000
 /** The operator bans and purges half way through a fault of one host that lasts this long, and otherwise after it. */
 const evictsDuringMs = 10_000
-/** The time to allow per device when a fleet reconnects whose passwords need scrypt. */
-const scryptMs = 30
 const sampleEveryMs = 15_000
 /** How long the clients have to get all their messages after the last one was sent. */
 const settleWithinMs = 180_000
@@ -44,7 +41,6 @@ export class Rehearsal {
   #machine: MachineWatch | undefined
   #startMs = 0
   #sparesSurvivor = false
-  #upgradeOrder: readonly Host[] = []
 
   constructor(
     private readonly options: RehearsalOptions,
@@ -69,9 +65,7 @@ export class Rehearsal {
     const current = this.options.program ?? jwp.program
     try {
       jwp.program = this.options.upgrades ? (await buildOf(releases.at(-1)!)).jwp : current
-      this.#operator.hasOldServers = this.options.upgrades
       await this.#deployment.start()
-      if (this.options.upgrades) await this.#planUpgrade()
       await this.#operator.setUp(this.options.devices)
       await this.#clients.connect()
       this.#machine = new MachineWatch(() =>
@@ -156,34 +150,23 @@ export class Rehearsal {
     await pause(restMs)
   }
 
-  /** The first server to be upgraded gets no devices before that. It stands for the one that the upgrade guide adds. */
-  async #planUpgrade(): Promise<void> {
-    const { site, jwp } = this.#deployment
-    const root = await jwp.untilOneTree()
-    this.#upgradeOrder = [...site.servers.filter((other) => other !== root), root]
-    await site.proxy.programs.get('haproxy')!.crash()
-    await startSteeredHaproxy(site.proxy, this.#upgradeOrder.slice(1))
-  }
-
   /** The steps of the upgrade guide. */
   async #upgrade(): Promise<void> {
     const { site, jwp } = this.#deployment
-    for (const [k, host] of this.#upgradeOrder.entries()) {
+    const root = await jwp.untilOneTree()
+    for (const host of [...site.servers.filter((other) => other !== root), root]) {
       await this.#inject(
         { kind: 'drain', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
         'upgrade',
       )
-      await steer(this.#deployment, this.#upgradeOrder.slice(0, k + 1))
-      await pause(restMs + (k === 0 ? 0 : scryptMs * this.options.devices))
+      await pause(restMs)
     }
     for (const host of jwp.clockHosts)
       await this.#inject(
         { kind: 'restart-clock', forMs: 0, target: site.servers.indexOf(host), cutsClients: false },
         `upgrade the clock on ${host.name}`,
       )
-    this.#operator.hasOldServers = false
-    await this.#operate(() => this.#operator.run('level', String(newestLevel)))
-    await this.#operate(() => this.#operator.declarePasswordsRandom(this.options.devices))
+    await this.#operate(() => this.#operator.raiseLevel())
     await pause(restMs)
   }
 
