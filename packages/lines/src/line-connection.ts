@@ -466,15 +466,14 @@ export class LineConnection implements TurnReader {
   #endIfDone(): void {
     if (!this.#hasEnded || this.#hasUnread() || this.#isStopped()) return
     clearTimeout(this.#halfOpenTimer)
-    const step = (): false => {
-      if (this.#isStopped()) return false
+    const close = (): void => {
+      if (this.#isStopped()) return
       this.close()
       this.onClosed?.(false)
-      return false
     }
     // Thousands of these timers can be due at once, as after a proxy's restart.
     this.#halfOpenTimer = setTimeout(
-      () => (this.#turns === undefined ? step() : this.#turns.serve({ step })),
+      () => (this.#turns === undefined ? close() : this.#turns.later(close)),
       this.#halfOpenMs,
     )
   }

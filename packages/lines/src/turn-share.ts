@@ -29,6 +29,7 @@ export class TurnShare {
   readonly #readerPieces: number
   /** Readers with pending input, longest-waiting first. */
   readonly #behind = new Set<TurnReader>()
+  readonly #chores = new Set<() => void>()
   /** The time used in this turn. */
   #usedMs = 0
   /** Readers that have used up a slice in this turn, so that a further chunk does not give them a new one. */
@@ -48,6 +49,15 @@ export class TurnShare {
     this.#queueEnd()
     if (this.#isHeld || this.#usedMs >= this.#turnMs || this.#served.has(reader)) this.#behind.add(reader)
     else this.#serveOne(reader)
+  }
+
+  /**
+   * @internal Queues work that no reader must wait for, such as closing thousands of connections. It gets a further half
+   * of the budget in each turn.
+   */
+  later(chore: () => void): void {
+    this.#chores.add(chore)
+    this.#queueEnd()
   }
 
   /** Serves no reader until `release`. */
@@ -103,7 +113,17 @@ export class TurnShare {
       this.#behind.delete(reader)
       this.#serveOne(reader)
     }
-    if (this.#behind.size > 0 || this.#usedMs > 0) this.#queueEnd()
+    if (this.#chores.size > 0) this.#doChores()
+    if (this.#behind.size + this.#chores.size > 0 || this.#usedMs > 0) this.#queueEnd()
+  }
+
+  #doChores(): void {
+    const untilMs = performance.now() + this.#turnMs / 2
+    for (const chore of this.#chores) {
+      this.#chores.delete(chore)
+      chore()
+      if (performance.now() >= untilMs) return
+    }
   }
 }
 

@@ -57,6 +57,17 @@ test('the event loop keeps running while a flood is handled', async (t) => {
   t.true(loops > 10, `${loops} turns`)
 })
 
+test('thousands of half-open connections close over many turns, and no reader waits for them', async (t) => {
+  const turns = new TurnShare({ readerPieces: 1 })
+  const closes = new Busy('closes', 1_000, [])
+  for (let k = 0; k < 1_000; k++) turns.later(() => void closes.step())
+  const live = new Busy('live', 5, [])
+  turns.serve(live)
+  await until(() => live.pieces === 0)
+  t.true(closes.pieces > 0)
+  await until(() => closes.pieces === 0)
+})
+
 test('a reader that was removed is not served any more', async (t) => {
   const turns = new TurnShare({ readerPieces: 1 })
   const gone = new Busy('gone', 100, [])
@@ -79,4 +90,20 @@ test("the shortest time slice handles a connection's first line, so that no late
   socket.emit('data', Buffer.from('{"n":1}\n{"n":2}\n'))
   t.deepEqual(values, [{ n: 1 }])
   await until(() => values.length === 2)
+})
+
+test("a half-open connection is closed outside the readers' queue", async (t) => {
+  const [socket, theirs] = await pair(t)
+  const turns = new TurnShare()
+  const [serve, readers] = [turns.serve.bind(turns), new Set<TurnReader>()]
+  turns.serve = (reader) => {
+    readers.add(reader)
+    serve(reader)
+  }
+  socket.allowHalfOpen = true
+  const connection = new LineConnection(socket, { dialect: 'lines', turns, halfOpenMs: 0 })
+  const closed = new Promise((resolve) => (connection.onClosed = resolve))
+  theirs.end()
+  t.false(await closed)
+  t.deepEqual([...readers], [connection])
 })
