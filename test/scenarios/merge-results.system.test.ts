@@ -129,10 +129,14 @@ for (const [what, busy, root] of [
     await eventually('both are online', () => dashboards.every(areOnline))
     cut()
     await eventually('each side publishes a will', () => !dashboards.some(areOnline))
-    const { last } = (await cluster.status('c'))!.log
+    const logOf = async (letter: Letter) => (await cluster.status(letter))!.log
+    const before = { a: await logOf('a'), c: await logOf('c') }
     for (const letter of busy) await flood(portOf(letter), busy.length === 1 ? longer : overflowing)
-    if (busy.length > 1)
-      await eventually('c has overflowed', async () => (await cluster.status('c'))!.log.first > last)
+    for (const letter of busy.length > 1 ? busy : [])
+      await eventually(
+        `${letter} has overflowed`,
+        async () => (await logOf(letter)).first > before[letter].last,
+      )
     t.is(await heal(), root)
 
     // A device on the winning side is disconnected at its next ping, which MQTT.js sends after a minute.
