@@ -1,7 +1,7 @@
 /**
  * Checks redirects: no client is sent to a server that has been dead for a while, no client with a session is bounced
- * between servers, and once loads are even, only newly connected clients are redirected. For a graceful shutdown, the
- * only check is that the target has not been dead or shutting down for a while.
+ * between servers, and once loads are even, a client is redirected only because one has arrived or left. For a graceful
+ * shutdown, the only check is that the target has not been dead or shutting down for a while.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -38,6 +38,8 @@ export class Redirects extends Checker implements Observer {
    */
   readonly #came = new Set<string>()
   readonly #sent = new Set<string>()
+  /** Connections that have broken since then. Each leaves a vacancy, which one client of any server may be sent to fill. */
+  #vacancies = 0
 
   /** Starts the idle period, in which the load is balanced and no faults occur. */
   expectCalm(): void {
@@ -52,8 +54,11 @@ export class Redirects extends Checker implements Observer {
     this.#leavingMs.delete(`${address.host}:${address.port}`)
   }
 
-  serverReports({ options: { address } }: ServerProcess, { event }: ServerEvent): void {
-    if (event === 'leaving') this.#leavingMs.set(`${address.host}:${address.port}`, this.world.elapsedMs)
+  serverReports({ options: { address } }: ServerProcess, report: ServerEvent): void {
+    if (report.event === 'leaving')
+      this.#leavingMs.set(`${address.host}:${address.port}`, this.world.elapsedMs)
+    if (this.#isCalm && report.event === 'disconnect' && report.reason === 'connection-closed')
+      this.#vacancies++
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
@@ -66,7 +71,7 @@ export class Redirects extends Checker implements Observer {
     const target = `${command.hostname}:${command.port}`
     const nowMs = this.world.elapsedMs
     if (this.#isCalm) {
-      if (!this.#came.delete(name))
+      if (!this.#came.delete(name) && !this.#fillsVacancy())
         this.#complain(`${server.id} sends ${name} to ${target}, though all was even`)
       this.#sent.add(name)
     }
@@ -84,6 +89,12 @@ export class Redirects extends Checker implements Observer {
     const most = this.#hasRecentCrash(nowMs) ? maxRedirectsDuringCrashes : maxRedirects
     if (told.length > most)
       this.#complain(`${name} is sent on ${told.length} times within ${redirectWindowMs} ms`)
+  }
+
+  #fillsVacancy(): boolean {
+    if (this.#vacancies === 0) return false
+    this.#vacancies--
+    return true
   }
 
   #judgeLeaver(
