@@ -3,7 +3,7 @@ import { lengthOf } from '@jwp/cli/dist/actions/chaos/span.js'
 import type { Verdict } from '#support/rehearsal/audit.js'
 import { findingKinds } from '#support/rehearsal/findings.js'
 import type { RunRecord } from './record.js'
-import { trendFromMinutes, trendOf, type Trend } from './samples.js'
+import { trendFromMinutes, trendsOf, type Trend } from './samples.js'
 
 /** The columns of the interruptions, with the names of their clients. */
 const populations = {
@@ -40,10 +40,7 @@ export function reportOf(
     ],
     ...[...verdict.allowed].sort().map(([what, count]) => `${number(count).padStart(9)}  ${what}`),
     '',
-    ...trends.map(
-      ({ server, column, medians, isFlat }) =>
-        `${server}, ${column} in the third and fourth quarter: ${medians.map(number).join(', ')}${isFlat ? '' : ' (GROWS)'}`,
-    ),
+    ...trends.map(trendLine),
     ...turnLines(run),
     machineLine(run),
     hasPassed ? 'PASSED' : 'FAILED',
@@ -51,13 +48,11 @@ export function reportOf(
   return { text: `${lines.join('\n')}\n`, hasPassed }
 }
 
-/** A restart frees memory, so only the server that had none can show a leak. */
-const trendsOf = ({ samples, survivor, minutes }: RunRecord): Trend[] => [
-  trendOf(samples, survivor, 'residentMiB', minutes),
-  ...[...new Set(samples.map(({ server }) => server))].map((server) =>
-    trendOf(samples, server, 'diskMiB', minutes),
-  ),
-]
+function trendLine({ server, column, reference, medians, isFlat }: Trend): string {
+  const [third, fourth] = medians.map(number)
+  const baseline = reference === server ? third : `${third} (at ${reference})`
+  return `${server}, ${column} in the third and fourth quarter: ${baseline}, ${fourth}${isFlat ? '' : ' (GROWS)'}`
+}
 
 const timeOf = (unixMs: number): string => new Date(unixMs).toISOString().slice(11, 23)
 

@@ -13,7 +13,7 @@ import { faults, restartHaproxyTowards, type Fault, type Strike } from './faults
 import { Operator } from './operator.js'
 import { busyDevices } from './population.js'
 import { auditFolder, runFile, type RehearsalOptions, type RunRecord } from './record.js'
-import { trendFromMinutes, Sampler, type Sample } from './samples.js'
+import { spareFrom, trendFromMinutes, Sampler, type Sample } from './samples.js'
 import { takeScreenshots } from './screenshots.js'
 import { drawFaults, type PlannedFault } from './schedule.js'
 import { steer } from './steering.js'
@@ -113,7 +113,7 @@ export class Rehearsal {
     if (this.options.screenshots !== undefined) await this.#takeScreenshots(this.options.screenshots)
     for (const planned of drawFaults(this.options.seed, this.options.kinds)) {
       if (Date.now() + restMs >= this.#endMs) return
-      if (this.options.minutes >= trendFromMinutes && this.#progress > 1 / 3 && !this.#sparesSurvivor)
+      if (this.options.minutes >= trendFromMinutes && this.#progress > spareFrom && !this.#sparesSurvivor)
         await this.#fillSurvivor()
       // An overflow raises the peak size of the heap and the data folder, which the second half would take for a leak.
       if (planned.kind === 'overflowing-partition' && this.#progress > 0.5 && this.options.kinds.length > 1)

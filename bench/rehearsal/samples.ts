@@ -2,6 +2,8 @@
 import type { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'
 import { quantile } from '../spread.js'
+import type { RunRecord } from './record.js'
+import type { FaultKind } from './schedule.js'
 
 export const columns = ['residentMiB', 'diskMiB', 'logMiB', 'messagesPerSecond', 'clients'] as const
 export type Column = (typeof columns)[number]
@@ -50,26 +52,49 @@ export class Sampler {
 
 /** In a shorter run, the history and the heap are still filling in the second half. */
 export const trendFromMinutes = 30
+/** The share of the run after which one server, the survivor, is not restarted. */
+export const spareFrom = 1 / 3
 
 export interface Trend {
   readonly server: string
   readonly column: Column
+  /** The server whose third quarter is the baseline. */
+  readonly reference: string
   /** The medians of the run's third and fourth quarter. */
   readonly medians: readonly [number, number]
   readonly isFlat: boolean
 }
 
-export function trendOf(samples: readonly Sample[], server: string, column: Column, minutes: number): Trend {
-  const medianOf = (quarter: number): number => {
+const wipingFaults: readonly string[] = ['restart-empty', 'replace-host'] satisfies FaultKind[]
+
+/**
+ * A restart frees memory, so only the survivor can show a leak. A data folder keeps its peak size, which an emptied one
+ * has yet to regain, so the survivor's folder is the baseline for those that were emptied while it was spared.
+ */
+export function trendsOf(run: RunRecord): Trend[] {
+  const { samples, survivor, faults, startMs, minutes } = run
+  const sparedFromMs = startMs + spareFrom * minutes * 60_000
+  const wiped = faults.filter(({ kind, toMs }) => wipingFaults.includes(kind) && toMs > sparedFromMs)
+  return [
+    trendOf(run, 'residentMiB', survivor, survivor),
+    ...[...new Set(samples.map(({ server }) => server))].map((server) =>
+      trendOf(run, 'diskMiB', server, wiped.some(({ strikes }) => strikes === server) ? survivor : server),
+    ),
+  ]
+}
+
+function trendOf({ samples, minutes }: RunRecord, column: Column, server: string, reference: string): Trend {
+  const medianOf = (name: string, quarter: number): number => {
     const own = samples.filter(
-      (each) => each.server === server && Math.floor((4 * each.minute) / minutes) === quarter,
+      (each) => each.server === name && Math.floor((4 * each.minute) / minutes) === quarter,
     )
     return quantile(
       own.flatMap((each) => each[column] ?? []).sort((a, b) => a - b),
       0.5,
     )
   }
-  const medians = [medianOf(2), medianOf(3)] as const
+  const medians = [medianOf(reference, 2), medianOf(server, 3)] as const
   // The margin covers the garbage collector's cycle, and a server's changing share of the clients.
-  return { server, column, medians, isFlat: medians[1] <= 1.1 * medians[0] + (column === 'diskMiB' ? 4 : 16) }
+  const isFlat = medians[1] <= 1.1 * medians[0] + (column === 'diskMiB' ? 4 : 16)
+  return { server, column, reference, medians, isFlat }
 }
