@@ -10,6 +10,7 @@ import { addressGroup } from './address-group.js'
 import { HandshakeQueue, laneOf } from './handshake-queue.js'
 import { PeerTrust } from './peer-trust.js'
 import { isShownPublic, type PublicIdentity } from './public-certificate.js'
+import { StallThreshold } from './stall-threshold.js'
 
 export interface HandshakeLimits {
   /** The handshake timeout in milliseconds, counted from this server's first response. */
@@ -22,7 +23,7 @@ export interface HandshakeLimits {
   readonly mostPerAddress: number
   /** How many of the total are reserved for addresses from which a link has authenticated before. */
   readonly keptForLinks: number
-  /** A handshake older than this may be evicted in favour of a waiting connection. */
+  /** A handshake older than this may be evicted in favour of a waiting connection, unless all handshakes are slow. */
   readonly stalledAfterMs: number
 }
 
@@ -51,6 +52,7 @@ interface Waiting {
 
 interface Handshake extends Omit<Waiting, 'hello'> {
   readonly sinceMs: number
+  readonly isProbe: boolean
 }
 
 export interface TlsHandshakeHandlers {
@@ -94,6 +96,7 @@ export class TlsHandshakes {
   /** The number of handshakes in progress, by address. */
   readonly #counts = new Map<string, number>()
   readonly #waiting = new HandshakeQueue<Waiting>()
+  readonly #threshold: StallThreshold
   readonly #knownPeers = new Set<string>()
   readonly #healthCheckers = new Set<string>()
   #servers: Servers
@@ -109,6 +112,7 @@ export class TlsHandshakes {
   ) {
     this.#handlers = handlers
     this.#limits = limits
+    this.#threshold = new StallThreshold(limits.stalledAfterMs, limits.limitMs)
     this.#clientPort = clientPort
     this.#servers = this.#serversFor(certificates)
   }
@@ -145,6 +149,7 @@ export class TlsHandshakes {
         // The handshake was evicted earlier in this turn.
         if (handshake === undefined) return void socket.destroy()
         copyOrigin(handshake.socket, socket)
+        this.#threshold.completed(handshake.sinceMs, performance.now())
         this.#ended(name)
         const { flaw, certificate } = trust.classify(socket)
         setCertificate(socket, certificate)
@@ -215,18 +220,22 @@ export class TlsHandshakes {
 
   /** Whether this address can get a handshake slot, evicting a stalled handshake if necessary. */
   #findSlot(group: string): boolean {
-    const { most, mostPerAddress, keptForLinks } = this.#limits
+    const { most, mostPerAddress, keptForLinks, stalledAfterMs } = this.#limits
     if (this.#countOf(group) >= mostPerAddress)
       return this.#evictStalled(
-        group,
+        (other) => other === group,
+        this.#threshold.msAt(performance.now()),
         `${mostPerAddress} concurrent TLS handshakes from ${group}, the per-address limit`,
       )
     const slots = this.#knownPeers.has(group) ? most : most - keptForLinks
     if (this.#inProgress.size < slots) return true
     if (!this.#isAnyStalled()) return false
-    const [largest] = [...this.#counts].reduce((before, next) => (next[1] > before[1] ? next : before))
+    const largest = Math.max(...this.#counts.values())
+    // An address with far more than its share gets no extra time, which it could earn by completing a handshake slowly.
+    const isUnfair = largest > 2 * this.#countOf(group) + 1
     return this.#evictStalled(
-      largest,
+      (other) => this.#countOf(other) === largest,
+      isUnfair ? stalledAfterMs : this.#threshold.msAt(performance.now()),
       `${slots} concurrent TLS handshakes, the limit for unauthenticated peers`,
     )
   }
@@ -237,12 +246,12 @@ export class TlsHandshakes {
     return false
   }
 
-  /** Evicts this address's oldest handshake, if it has stalled. */
-  #evictStalled(group: string, pool: string): boolean {
+  /** Evicts the oldest handshake of the addresses that `isCandidate` accepts, if it has taken more than `afterMs`. */
+  #evictStalled(isCandidate: (group: string) => boolean, afterMs: number, pool: string): boolean {
     const nowMs = performance.now()
-    for (const [name, { socket, group: itsGroup, sinceMs }] of this.#inProgress) {
-      if (nowMs - sinceMs <= this.#limits.stalledAfterMs) return false
-      if (itsGroup !== group) continue
+    for (const [name, { socket, group, sinceMs, isProbe }] of this.#inProgress) {
+      if (nowMs - sinceMs <= afterMs) return false
+      if (isProbe || !isCandidate(group)) continue
       this.#ended(name)
       socket.destroy()
       this.#handlers.onFull(pool)
@@ -253,7 +262,12 @@ export class TlsHandshakes {
 
   #begin({ socket, group, hello }: Waiting): void {
     const name = nameOf(socket)
-    this.#inProgress.set(name, { socket, group, sinceMs: performance.now() })
+    this.#inProgress.set(name, {
+      socket,
+      group,
+      sinceMs: performance.now(),
+      isProbe: this.#threshold.begin(),
+    })
     this.#counts.set(group, this.#countOf(group) + 1)
     socket.once('close', () => {
       if (this.#inProgress.get(name)?.socket === socket) this.#ended(name)

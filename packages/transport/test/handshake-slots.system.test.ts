@@ -1,14 +1,16 @@
 /** TLS handshakes have a time budget per turn, and some slots are reserved for addresses of authenticated links. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import { asServer } from '@jwp/lines'
 import type { Link } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '@jwp/transport'
+import { StallThreshold } from '#dist/stall-threshold.js'
 import { TlsHandshakes } from '#dist/tls-handshakes.js'
 import { identityFrom, TestAuthority } from './support/certificates.js'
-import { ask, dial, localhost, testPort } from './support/test-port.js'
+import { ask, dial, echoLines, localhost, testPort } from './support/test-port.js'
 
 const authority = new TestAuthority()
 const identity = identityFrom(authority.issue())
@@ -127,4 +129,64 @@ test.serial("a turn's budget for handshakes includes the time that Node takes to
   }
   await until(() => peers.every(({ isAnswered }) => isAnswered))
   t.true([1, 2].includes(Math.max(...answersPerTurn)), `answers per turn: ${answersPerTurn.join(', ')}`)
+})
+
+/** A proxy that delays the server's first answer, as a slow link does. Its connections come from `addressOf`. */
+async function slowLink(
+  t: ExecutionContext,
+  port: number,
+  delayMs: number,
+  addressOf: (k: number) => string,
+) {
+  let count = 0
+  const proxy = createServer((near) => {
+    const far = connect({ port, host: localhost, localAddress: addressOf(count++) })
+    for (const socket of [near, far]) socket.on('error', () => undefined)
+    near.on('close', () => far.destroy()).pipe(far)
+    far.once('readable', () => void delay(delayMs).then(() => far.pipe(near)))
+  })
+  await once(proxy.listen(0, localhost), 'listening')
+  t.teardown(() => proxy.close())
+  return (proxy.address() as { port: number }).port
+}
+
+for (const [where, addressOf] of [
+  ['behind one address', () => localhost],
+  ['with an address each', (k: number) => `127.0.1.${1 + (k % 250)}`],
+] as const)
+  test.serial(`a fleet ${where} connects although every handshake looks stalled`, async (t) => {
+    const handshakes = { limitMs: 60_000, most: 8, mostPerAddress: 8, keptForLinks: 0, stalledAfterMs: 50 }
+    const { port } = await testPort(t, { onLines: echoLines }, { tls: identity, handshakes })
+    const slowPort = await slowLink(t, port, 400, addressOf)
+    const fleetSize = 40
+    const mostAttempts = 10 * fleetSize
+    let attempts = 0
+    const connectDevice = async (): Promise<boolean> => {
+      while (attempts++ < mostAttempts) {
+        const socket = connectTls({ port: slowPort, host: localhost, rejectUnauthorized: false })
+        socket.on('error', () => undefined).write('{}\n')
+        const isAnswered = await new Promise((resolve) =>
+          socket.on('data', () => resolve(true)).on('close', () => resolve(false)),
+        )
+        socket.destroy()
+        if (isAnswered) return true
+      }
+      return false
+    }
+    const results = await Promise.all(Array.from({ length: fleetSize }, connectDevice))
+    t.log(`${attempts} attempts`)
+    t.is(results.filter(Boolean).length, fleetSize)
+  })
+
+test('the stall threshold follows the slowest recent handshake, and falls again', (t) => {
+  const threshold = new StallThreshold(1_000, 5_000)
+  threshold.completed(0, 400)
+  t.is(threshold.msAt(400), 1_000)
+  threshold.completed(0, 2_000)
+  threshold.completed(3_000, 3_800)
+  threshold.completed(4_000, 4_010)
+  t.deepEqual(
+    [4_010, 7_000, 7_001, 8_801].map((nowMs) => threshold.msAt(nowMs)),
+    [4_000, 4_000, 1_600, 1_000],
+  )
 })
