@@ -19,7 +19,7 @@ const dropLagMs = 2_500
 const latestBytes = 4_000
 const lookEveryMs = 1_000
 
-/** Records that a server had the log up to `index` at `atMs`. */
+/** Records that a server had the log up to `index` at `atMs`, by its running time. */
 interface Sighting {
   readonly index: LogIndex
   readonly atMs: number
@@ -48,6 +48,7 @@ export function whyTooManyClients(world: World): string | undefined {
 export class MemoryBounds extends Checker implements Observer {
   readonly #seen = new Map<ServerProcess, Sighting[]>()
   readonly #bases = new Map<ServerProcess, LogIndex>()
+  readonly #pausedMs = new Map<ServerProcess, number>()
   #terms = 0
 
   /** Forgets the ages of truncated entries, since new entries reuse their indexes. */
@@ -142,7 +143,13 @@ export class MemoryBounds extends Checker implements Observer {
     if (pending > maxPending) this.#complain(server, `has ${pending} entries waiting`)
     if (contacts > maxContacts) this.#complain(server, `knows ${contacts} contacts`)
     if (children.length > this.world.servers.length) this.#complain(server, `has ${children.length} children`)
+    if (server.state === 'paused') this.#pausedMs.set(server, (this.#pausedMs.get(server) ?? 0) + lookEveryMs)
     this.#see(server)
+  }
+
+  /** The time without the server's pauses, since entries that arrive just before a pause begin to age after it. */
+  #runningMs(server: ServerProcess): number {
+    return this.world.elapsedMs - (this.#pausedMs.get(server) ?? 0)
   }
 
   #see(server: ServerProcess): void {
@@ -153,7 +160,7 @@ export class MemoryBounds extends Checker implements Observer {
       this.world.plan.minInSync === undefined
         ? server.core.inspect().lastIndex
         : server.core.status().log.applied
-    seen.push({ index, atMs: this.world.elapsedMs })
+    seen.push({ index, atMs: this.#runningMs(server) })
     this.#seen.set(server, seen)
   }
 
@@ -168,7 +175,7 @@ export class MemoryBounds extends Checker implements Observer {
     const entry = entryAt(oldest)
     if (entry === undefined || entry.kind === 'marker') return
     const since = this.#seen.get(server)?.find(({ index }) => index >= oldest)
-    const ageMs = since === undefined ? 0 : this.world.elapsedMs - since.atMs
+    const ageMs = since === undefined ? 0 : this.#runningMs(server) - since.atMs
     if (ageMs > retentionMs + dropLagMs)
       this.#complain(server, `keeps entry ${oldest}, ${Math.round(ageMs)} ms old, for ${retentionMs} ms`)
   }

@@ -164,7 +164,11 @@ export class PastDelivery extends StreamChecker {
     if (wasReplayedWhileRulesChanged && late.from !== undefined && 'last' in late.from)
       due = due.slice(due.includes(came[0] ?? '') ? due.indexOf(came[0]!) : dueBefore)
     // After a reconnect, the new server may lag, and then starts the subscription earlier.
-    if (late.asked > 1) came = came.slice(Math.max(0, came.indexOf(due[0] ?? '')))
+    if (late.asked > 1)
+      came =
+        due.length > 0
+          ? came.slice(Math.max(0, came.indexOf(due[0]!)))
+          : came.filter((key) => (log.indexByKey.get(key) ?? Infinity) >= first)
     // A subscription that was ended need not have received the remaining messages.
     if (late.hasEnded) due.length = Math.min(due.length, came.length)
     const k = due.findIndex((key, place) => came[place] !== key)
