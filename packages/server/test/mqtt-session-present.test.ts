@@ -26,3 +26,27 @@ test('a session that its client knows stays present after a connection that ends
   s.openMqtt().close(connect)
   t.true(isPresentNext(s))
 })
+
+test('a clean session that follows a failed reconnect is new, and its will comes once, when it ends', (t) => {
+  const s = new HistoryCore()
+  // A QoS 1 message raises the feature level to the one at which clean sessions expect resends.
+  s.mqttPublisher()(1, ['t'], 'x')
+  const clean = { cleanStart: false, sessionExpirySeconds: 0 }
+  const will = { topic: 'gone', payload: Buffer.from('x'), qos: 1, retain: false, delaySeconds: 0 } as const
+  const watcher = s.openMqtt()
+  watcher.send(connectPacket({ ...clean, clientId: 'watcher' }))
+  watcher.send({ type: 'subscribe', id: 1, subscriptions: [{ filter: 'gone', qos: 1, retainHandling: 0 }] })
+  const wills = (): number => {
+    s.lone.pass(3_000)
+    return watcher.send().filter(({ type }) => type === 'publish').length
+  }
+  s.openMqtt().send(connectPacket(clean))
+  s.openMqtt().close(connectPacket(clean))
+  const next = s.openMqtt()
+  next.send(connectPacket({ ...clean, will }))
+  t.is(wills(), 0)
+  t.like(next.send(), [{ type: 'connack', sessionPresent: false }])
+  t.is(next.send().length, 1)
+  next.close()
+  t.is(wills(), 1)
+})

@@ -67,6 +67,7 @@ export interface PersistentSessionServices {
     | 'connectedAt'
     | 'formerOf'
     | 'get'
+    | 'interruptedResends'
     | 'onChanged'
     | 'onDeleted'
     | 'onFalseWill'

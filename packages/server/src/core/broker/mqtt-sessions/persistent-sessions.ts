@@ -23,6 +23,7 @@ import type { ConnectionListener } from '../common/connection-change.js'
 import { commonIndex } from '../common/positions.js'
 import { Voids } from '../common/voids.js'
 import { decodeChange } from '../retention/retained-merge.js'
+import { InterruptedResends } from './interrupted-resends.js'
 import { united } from './number-ranges.js'
 import {
   deliveredTest,
@@ -72,6 +73,7 @@ interface EntryContext {
 export class PersistentSessions extends SessionRows {
   readonly voids = new Voids()
   readonly unannounced = new UnannouncedSessions()
+  readonly interruptedResends = new InterruptedResends()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   #lastRow: SubscriptionRow | undefined
@@ -251,6 +253,7 @@ export class PersistentSessions extends SessionRows {
       case 'end':
         if (operation.reason === 'session-deleted') this.onDeleted(key, stamp)
         if (isHolder && row.endedAt === undefined) {
+          this.interruptedResends.ended(operation, row, entry.timestamp)
           this.#end(at, key, { ...row, expiryMs: operation.expiryMs }, operation.reason)
           if (operation.reason === 'messages-missed') this.unannounced.lost(key)
         } else if (row.previous === stamp) this.#forgetPrevious(index, key, row)

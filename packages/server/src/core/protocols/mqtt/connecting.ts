@@ -99,6 +99,15 @@ export class Connecting implements Holder {
       this.#log(this.packet.cleanStart)
       return false
     }
+    // The table expects resends from a connection that takes over another, so this one takes over itself.
+    if (
+      persistent.interruptedResends.take(this.key) &&
+      !this.isPersistent &&
+      row.resendsUntil === undefined
+    ) {
+      this.#log(this.packet.cleanStart, { takesOver: true })
+      return false
+    }
     if (this.awaitsMerge) return false
     if (this.#step === 'wills') return this.#followsEarlierWills()
     if (this.#step === 'logging') this.deadlineMs ??= time.nowMs + handoverMs
@@ -141,7 +150,8 @@ export class Connecting implements Holder {
     return this.deadlineMs === undefined
   }
 
-  #log(isClean: boolean): Rejection | undefined {
+  /** @param takesOver log the new attempt before the end of the earlier one */
+  #log(isClean: boolean, { takesOver = false } = {}): Rejection | undefined {
     const { admission, sessionOperations, publishing } = this.needs
     const { key, member, expiryMs, isPersistent, identity } = this
     const stamp = admission.nextStamp(key, this.stamp)
@@ -168,16 +178,16 @@ export class Connecting implements Holder {
     const reason = isClean && !this.packet.cleanStart ? 'messages-missed' : 'taken-over'
     // If this connection's connect is being logged again, end the earlier attempt without its will, so that the will is
     // not published.
-    if (this.stamp !== 0)
-      sessionOperations.add({
-        does: 'end',
-        key,
-        stamp: this.stamp,
-        expiryMs,
-        keepsWill: false,
-        isUnanswered: true,
-        reason,
-      })
+    const end = {
+      does: 'end',
+      key,
+      stamp: this.stamp,
+      expiryMs,
+      keepsWill: false,
+      isUnanswered: true,
+      reason,
+    } as const
+    if (this.stamp !== 0 && !takesOver) sessionOperations.add(end)
     this.stamp = stamp
     this.#earlier = this.needs.persistent.sessions.get(key)
     this.#loggedMs = this.needs.time.nowMs
@@ -192,6 +202,7 @@ export class Connecting implements Holder {
       ...(!isClean && admission.keepsResends(key) && { keepsResends: true }),
       ...identity,
     })
+    if (takesOver) sessionOperations.add(end)
     return undefined
   }
 }
