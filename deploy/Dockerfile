@@ -1,13 +1,13 @@
 # jwp in a container: docker build -f deploy/Dockerfile -t jwp .
 # The same image is the clock, a server or a client: its arguments are those of jwp.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # Packs what would be published, so that the image holds no sources, tests or development packages.
 RUN npm ci && mkdir /packages && npm pack --ignore-scripts --pack-destination /packages --workspaces \
   && npm install --global --prefix /app --omit=dev /packages/*.tgz
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /app /usr/local
 RUN mkdir /data && chown node:node /data
 USER node

@@ -25,7 +25,7 @@ async function writeModules(folder) {
     outdir,
     format: 'cjs',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     banner: { js: '"use strict";' },
     // Jest supports `import()` only with an experimental flag.
     supported: { 'dynamic-import': false },

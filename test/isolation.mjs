@@ -22,22 +22,26 @@ Runner.prototype.start = function () {
 }
 
 // Run a group's files (see grouping.mjs) one after another, so that a busy test cannot delay another file's timers.
-const memberOfTitle = new Map()
+const memberOfTask = []
 let declaringMember = 0
 export const endMember = () => declaringMember++
 
-const { emit, runTest } = Runner.prototype
-Runner.prototype.emit = function (name, event) {
-  if (event?.type === 'declared-test') memberOfTitle.set(event.title, declaringMember)
-  return emit.call(this, name, event)
-}
+// ava reads `snapshots` as each test is declared.
+const { get: getSnapshots } = Object.getOwnPropertyDescriptor(Runner.prototype, 'snapshots')
+Object.defineProperty(Runner.prototype, 'snapshots', {
+  get() {
+    memberOfTask[this.nextTaskIndex - 1] ??= declaringMember
+    return getSnapshots.call(this)
+  },
+})
 
+const { runTest } = Runner.prototype
 const started = []
 let runningMember
 let earlierMembers
 // ava starts tests in the order of their declaration.
 Runner.prototype.runTest = function (task, context) {
-  const member = memberOfTitle.get(task.title)
+  const member = memberOfTask[task.metadata.taskIndex]
   if (member !== runningMember) [runningMember, earlierMembers] = [member, Promise.allSettled(started)]
   started.push(earlierMembers.then(() => runTest.call(this, task, context)))
   return started.at(-1)

@@ -12,7 +12,7 @@ import { mayRerun } from './reruns.mjs'
 import { missingPrograms, suites } from './suites.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-const ava = fileURLToPath(new URL('cli.mjs', import.meta.resolve('ava')))
+const ava = fileURLToPath(new URL('cli.js', import.meta.resolve('ava')))
 const say = (line) => process.stdout.write(`${line}\n`)
 
 function fail(message) {
@@ -34,10 +34,8 @@ if (argv[0] === '--suite') {
   argv.unshift(...suite.files)
   if (name === 'quick') {
     isGrouping = true
-    // Make V8 optimise less eagerly, because the quick suite's processes end before optimisation pays off. The flag
-    // `--interrupt-budget` does not exist after Node 20.
-    const later = process.versions.node.startsWith('20.') ? ' --interrupt-budget=500000' : ''
-    argv.push(`--node-arguments=--max-inlined-bytecode-size-cumulative=200${later}`)
+    // Make V8 optimise less eagerly, because the quick suite's processes end before optimisation pays off.
+    argv.push('--node-arguments=--max-inlined-bytecode-size-cumulative=200')
   }
 }
 

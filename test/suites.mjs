@@ -62,16 +62,6 @@ export const suites = {
       kubectl: 'kubernetes-client',
     },
   },
-  /** The tests that depend on Node's sockets, HTTP server and system calls. `.ci/full` repeats them on Node 24 and 26. */
-  runtime: {
-    files: [
-      'packages/{lines,transport}/test/dist/**/*.test.js',
-      'packages/server/test/dist/**/{http,sse,web-socket}*.test.js',
-      'test/dist/scenarios/{j[1-8],f1,d1,m3,http}*.test.js',
-      'test/dist/deploy/systemd.system.test.js',
-    ],
-    programs: { curl: 'curl', pgrep: 'procps', 'systemd-analyze': 'systemd' },
-  },
 }
 
 function isInstalled(program) {

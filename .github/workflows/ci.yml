@@ -9,7 +9,7 @@ permissions:
 jobs:
   gate:
     runs-on: ubuntu-latest
-    container: node:20-bookworm
+    container: node:26-bookworm
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5

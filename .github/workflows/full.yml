@@ -11,7 +11,7 @@ jobs:
   full:
     runs-on: ubuntu-latest
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # The reference deployment creates namespaces and loop devices.
       options: --privileged --volume /dev:/dev
     timeout-minutes: 120
@@ -20,7 +20,7 @@ jobs:
         with:
           # The compatibility tests build released versions from their commits.
           fetch-depth: 0
-      # .ci/full installs the other versions of Node with micromamba.
+      # .ci/full installs Compose and Kubernetes with micromamba.
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/full

@@ -26,7 +26,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci
       - run: npm run lerna -- publish from-git --yes
       - run: node scripts/prepare-release.js notes | gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file -

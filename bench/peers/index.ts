@@ -12,9 +12,6 @@ import { rows, whyMissing, type Row } from './rows.js'
 import { drawRow, linesOf, type Cell, type RowResult } from './table.js'
 import { defaultWarmUpSeconds } from './workloads/steady-state.js'
 
-/** Older Node versions optimise differently, so their results are not comparable with the published ones. */
-const nodeMajor = 24
-
 export const peersUsage = `npm run bench -- [peers] [options]                 JWP beside what is installed, with ratios
   --rows w1,w2      some rows (default: all; --list shows them)
   --systems jwp     some systems (default: all that are installed)
@@ -198,8 +195,6 @@ function chosenPageRows(ids: string | undefined): readonly Row[] {
 /** Checks the prerequisites of `--page` before anything is measured. */
 function checkPage(choice: string | undefined, chosen: readonly Row[]): void {
   if (choice !== undefined) throw new Error('--page has its own systems')
-  if (Number.parseInt(process.versions.node, 10) < nodeMajor)
-    throw new Error(`--page needs Node ${nodeMajor} or later`)
   for (const row of chosen)
     for (const system of row.systems) {
       const why = whyMissing(row, system)

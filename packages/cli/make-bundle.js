@@ -124,10 +124,10 @@ if (!isBundleNew()) {
   const shared = {
     absWorkingDir: here,
     bundle: true,
-    // ES modules take twice as long to load, and Node 20 cannot save their code cache.
+    // ES modules take twice as long to load, and `vm.Script` cannot save their code cache.
     format: 'cjs',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     // Code from V8's cache cannot call `import()` ("a dynamic import callback was not specified").
     supported: { 'dynamic-import': false },
     logLevel: 'warning',

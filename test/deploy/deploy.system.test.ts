@@ -109,11 +109,10 @@ test('every Compose service starts again after a reboot', (t) => {
   for (const [name, { restart }] of Object.entries(services)) t.is(restart, 'unless-stopped', name)
 })
 
-test('the image uses one of the newer versions of Node that .ci/full tests', (t) => {
-  const tested = /^node_versions=\((.*)\)$/m.exec(read('.ci/full'))![1]!.split(' ')
-  const used = Array.from(read('deploy/Dockerfile').matchAll(/^FROM node:(\d+)/gm), ([, version]) => version!)
-  t.deepEqual(used, [used[0], used[0]])
-  t.true(tested.includes(used[0]!), used[0])
+test('the image uses the version of Node that package.json requires', (t) => {
+  const required = /"node": ">=(\d+)/.exec(read('package.json'))![1]
+  const used = Array.from(read('deploy/Dockerfile').matchAll(/^FROM node:(\d+)/gm), ([, version]) => version)
+  t.deepEqual(used, [required, required])
 })
 
 test("the Compose trial's configuration passes jwp config check without a warning", (t) => {

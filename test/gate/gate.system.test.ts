@@ -6,7 +6,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseEnv } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 
@@ -94,8 +94,8 @@ test('failed unit, simulator and property tests are not rerun, and a test that a
     ...testFile('world', startsProcesses + failsOnce, 'packages/simulator/test'),
     ...testFile(
       'property',
-      `${startsProcesses}import fc from 'fast-check'
-      test('holds', (t) => { fc.assert(fc.property(fc.nat(), () => t.false(isFirst))) })`,
+      `${startsProcesses}import * as fc from 'fast-check'
+      test('holds', (t) => fc.assert(fc.property(fc.nat(), () => t.false(isFirst))))`,
     ),
     ...testFile('broken', `${startsProcesses}test('never', (t) => t.fail())`),
     ...testFile('empty', ''),

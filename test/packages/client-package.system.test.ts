@@ -63,7 +63,7 @@ async function bundle(
     bundle: true,
     minify: true,
     platform,
-    target: platform === 'node' ? 'node20' : 'es2023',
+    target: platform === 'node' ? 'node26' : 'es2023',
     format: platform === 'node' ? 'esm' : 'iife',
     globalName: 'jwp',
     metafile: true,

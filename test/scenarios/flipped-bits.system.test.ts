@@ -11,7 +11,7 @@ import { sessionFromText } from '@jwp/client/core'
 import { asServerName, entriesIn } from '@jwp/protocol'
 import { ClosedHistory } from '@jwp/server/core/internal'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type * as CeilingModule from '../../packages/clock-server/src/shell/ceiling-file.js'
 import type * as RestoreModule from '../../packages/server/src/shell/backup/restore.js'
 import type * as ContactsModule from '../../packages/server/src/shell/runtime-folder/contacts-file.js'
@@ -41,7 +41,7 @@ const everyFlipOf = (bytes: Buffer): Buffer[] =>
   numbers(0, 8 * bytes.length).map((bit) => flipped(bytes, bit))
 
 /** Most bytes are unused or payload, so this targets the metadata, which LMDB keeps at the ends of its pages. */
-function bitsToFlip(name: string, bytes: Buffer): number[] {
+function bitsToFlip(name: string, bytes: Buffer): Promise<number[]> {
   const filler = new Set([0, 'x'.charCodeAt(0)])
   const telling: number[] = []
   for (let at = 0; at < bytes.length; at++) if (!filler.has(bytes[at]!)) telling.push(at)
@@ -129,7 +129,7 @@ test.serial('a flipped bit in a data folder or a backup is detected, repaired or
   t.true(history.messages.length >= 50)
   const historyFiles = readdirSync(join(original, 'history')).map((name) => `history/${name}`)
   for (const name of ['data.mdb', 'journal-1', 'folder.json', ...historyFiles]) {
-    const bits = bitsToFlip(name, readFileSync(join(original, name)))
+    const bits = await bitsToFlip(name, readFileSync(join(original, name)))
     for (const bit of /\.(mdb|segment)$/.test(name) ? bits : bits.slice(0, Math.ceil(flips / 4)))
       await check(name, bit, /^(?:no effect|refused|repaired|one record)$/)
   }
@@ -140,7 +140,7 @@ test.serial('a flipped bit in a data folder or a backup is detected, repaired or
   t.deepEqual(wrong, [])
 
   const intact = readFileSync(backup)
-  for (const bit of bitsToFlip('backup', intact)) {
+  for (const bit of await bitsToFlip('backup', intact)) {
     writeFileSync(backup, flipped(intact, bit))
     await t.throwsAsync(checkBackup(backup), { message: /corrupt|not a JWP backup|version of JWP/ })
   }

@@ -1,8 +1,7 @@
 /** Renders Markdown to HTML, and extracts the headings and text for menus and search. */
 import GithubSlugger from 'github-slugger'
-import MarkdownIt from 'markdown-it'
-import Token from 'markdown-it/lib/token.mjs'
-import { escapeHtml } from 'markdown-it/lib/common/utils.mjs'
+import MarkdownIt, { type MarkdownIt as Markdown, type Token } from 'markdown-it'
+import { escapeHtml } from './escape-html.js'
 import type { Highlighter } from './highlight.js'
 
 export interface Heading {
@@ -29,7 +28,7 @@ const fitsOnPhone = 30
 export type Follow = (href: string) => string
 
 export class ArticleWriter {
-  readonly #markdown: MarkdownIt
+  readonly #markdown: Markdown
 
   constructor(highlight: Highlighter) {
     // The sources are trusted, and HTML is enabled so that their comments are not rendered as text.
@@ -46,7 +45,7 @@ export class ArticleWriter {
       if (token.type === 'code_inline' && token.content.length <= fitsOnPhone) token.attrSet('class', 'whole')
       for (const name of ['href', 'src']) {
         const value = token.attrGet(name)
-        if (value !== null) token.attrSet(name, follow(value))
+        if (value !== null) token.attrSet(name, follow(String(value)))
       }
     }
     // An empty header cell labels nothing, so make it a data cell.
@@ -89,7 +88,7 @@ function textOf({ children }: Token): string {
 }
 
 function linkTo({ anchor, text }: Heading): Token {
-  const link = new Token('html_inline', '', 0)
+  const link = new MarkdownIt.Token('html_inline', '', 0)
   link.content = ` <a class="here" href="#${anchor}" aria-label="${escapeHtml(`Link to “${text}”`)}">#</a>`
   return link
 }

@@ -7,7 +7,7 @@ import {
   loadBuiltinWasm,
   type BundledLanguage,
 } from '@gerrit0/mini-shiki'
-import { escapeHtml } from 'markdown-it/lib/common/utils.mjs'
+import { escapeHtml } from './escape-html.js'
 
 const languages: readonly BundledLanguage[] = [
   'css',

@@ -1,5 +1,5 @@
 /** A page of the site: its text, and the menus around it. */
-import { escapeHtml } from 'markdown-it/lib/common/utils.mjs'
+import { escapeHtml } from './escape-html.js'
 import { addressOf, relativeUrl } from './addresses.js'
 import type { Article } from './article.js'
 import { sourceOf, type Chapter } from './chapters.js'

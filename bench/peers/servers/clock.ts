@@ -11,7 +11,7 @@ createServer((socket) => {
   socket.setNoDelay(true)
   socket.on('error', () => {})
   let wanted = 0
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     let answer = ''
     for (const byte of bytes) {
       if (byte === newline) {

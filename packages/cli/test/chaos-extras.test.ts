@@ -1,6 +1,6 @@
 /** The optional features of a chaos run, which are chosen deterministically from the seed. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { chooseExtras } from '#dist/actions/chaos/choose-extras.js'
 import { drawExtras, extras, withDependencies } from '#dist/actions/chaos/schedule/extra.js'
 import { drawRegions, longestRoundTripMs, oneWayMs } from '#dist/actions/chaos/fleet/regions.js'
@@ -24,8 +24,8 @@ test('selecting an optional chaos feature also selects those that it depends on'
   t.deepEqual(await chooseExtras(1, ['web', 'topics']), { extras: ['topics', 'web'], leftOut: [] })
 })
 
-test('every server is in exactly one region, no region is empty, and latency is symmetric', (t) => {
-  fc.assert(
+test('every server is in exactly one region, no region is empty, and latency is symmetric', async (t) => {
+  await fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 2, max: 20 }), (seed, count) => {
       const names = Array.from({ length: count }, (_, at) => `s${at}`)
       const regions = drawRegions(seed, names)

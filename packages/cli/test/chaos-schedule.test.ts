@@ -1,6 +1,6 @@
 /** The fault schedule that `jwp chaos` generates from a seed is deterministic and respects the options. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { drawSchedule, type ScheduleOptions } from '#dist/actions/chaos/schedule/draw-schedule.js'
 import { describeFault } from '#dist/actions/chaos/schedule/describe-fault.js'
 import {
@@ -28,8 +28,8 @@ test('the same seed gives the same fault schedule, and another seed a different 
   t.notDeepEqual(drawSchedule(options), drawSchedule({ ...options, seed: 2 }))
 })
 
-test('every schedule has a connected tree, and non-overlapping rounds that start within the run', (t) => {
-  fc.assert(
+test('every schedule has a connected tree, and non-overlapping rounds that start within the run', async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1 }), fc.integer({ min: 2, max: 60 }), (seed, servers) => {
       const { names, parents, rounds } = drawSchedule({ ...options, seed, servers, seconds: 60 })
       if (new Set(names).size !== servers || parents.length !== servers) return false

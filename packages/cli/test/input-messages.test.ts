@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { inputLines } from '#dist/actions/client/input-lines.js'
 import { inputMessages } from '#dist/actions/client/input-messages.js'
 
@@ -17,7 +17,7 @@ test('each JSON document is one message, however it is indented and encoded', as
     fc.tuple(fc.dictionary(fc.string(), fc.jsonValue()), fc.constantFrom('', '  ', '\t')),
   )
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       documents,
       fc.constantFrom('\n', '\r\n'),
       fc.constantFrom('utf8', 'utf16le'),

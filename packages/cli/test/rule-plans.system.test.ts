@@ -1,7 +1,7 @@
 /** Every intermediate state of an apply, judged by the server's own ACL evaluator and policy index. */
 import { accessKinds, changedRule, type PublisherId } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { planAcl } from '#dist/actions/rules/acl-plan.js'
 import { hasPlaceholders, ruleKey, type AclRule } from '#dist/actions/rules/acl-rule.js'
 import {
@@ -100,7 +100,7 @@ function ruleSets(kinds: readonly AclRule['may'][]): fc.Arbitrary<RuleSet<AclRul
 }
 
 for (const kinds of [['subscribe'], ['group'], accessKinds] as const)
-  test(`each step of applying an ACL file allows no more than the old or the new rules do, even after an interruption: ${kinds.join(', ')}`, (t) => {
+  test(`each step of applying an ACL file allows no more than the old or the new rules do, even after an interruption: ${kinds.join(', ')}`, async (t) => {
     const property = fc.property(ruleSets(kinds), fc.boolean(), fc.nat(), ([old, next], isOpen, stop) => {
       const bounds = [allowedBy(old!, isOpen), allowedBy(next!, isOpen)]
       const whole = statesOf(old!, planAcl(old!, next!))
@@ -114,7 +114,7 @@ for (const kinds of [['subscribe'], ['group'], accessKinds] as const)
         planAcl(next!, next!).flat().length === 0
       )
     })
-    t.notThrows(() => fc.assert(property, { numRuns: 1_000 }))
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 1_000 }))
   })
 
 const allowing = (...lines: string[]): RuleSet<AclRule> =>
@@ -159,7 +159,7 @@ function keepsAsMuch(state: RuleSet<Policy>, bound: RuleSet<Policy>): boolean[] 
   )
 }
 
-test('each step of applying a retention file keeps as much of a topic as its old or new policy does, even after an interruption', (t) => {
+test('each step of applying a retention file keeps as much of a topic as its old or new policy does, even after an interruption', async (t) => {
   const policies = fc
     .array(fc.record({ filter: fc.constantFrom(...filters), bytes: fc.constantFrom(1, 2) }))
     .map((all) => setOf<Policy>(all, ({ filter }) => filter))
@@ -178,5 +178,5 @@ test('each step of applying a retention file keeps as much of a topic as its old
       planRetention(next, next).flat().length === 0
     )
   })
-  t.notThrows(() => fc.assert(property, { numRuns: 1_000 }))
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 1_000 }))
 })

@@ -3,7 +3,7 @@
  * and each logged message is delivered once, in its publisher's order.
  */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { AckLevel } from '@jwp/protocol'
 import { ClientInModel } from './support/client-in-model.js'
 
@@ -87,7 +87,7 @@ function take(client: ClientInModel, counters: { others: number }, step: Step): 
 }
 
 for (const ackLevel of ['held', 'logged', 'everywhere'] satisfies AckLevel[]) {
-  test(`messages are logged and delivered exactly once through random failures, at ack level ${ackLevel}`, (t) => {
+  test(`messages are logged and delivered exactly once through random failures, at ack level ${ackLevel}`, async (t) => {
     const run = fc.property(fc.array(step, { minLength: 10, maxLength: 150 }), (steps) => {
       const client = new ClientInModel(serverCount, ackLevel)
       const counters = { others: 0 }
@@ -98,12 +98,12 @@ for (const ackLevel of ['held', 'logged', 'everywhere'] satisfies AckLevel[]) {
       check(client, counters.others)
       if (!rested) throw new Error('not everything was settled and delivered after the last fault')
     })
-    fc.assert(run, { numRuns: 250 })
+    await fc.assert(run, { numRuns: 250 })
     t.pass()
   })
 }
 
-test("a session that the cluster has lost is replaced, and other publishers' messages are neither lost nor duplicated", (t) => {
+test("a session that the cluster has lost is replaced, and other publishers' messages are neither lost nor duplicated", async (t) => {
   const run = fc.property(fc.array(step, { minLength: 30, maxLength: 200 }), (steps) => {
     const client = new ClientInModel(serverCount, 'logged', { keptAfterLogged: 1, windowSize: 5 })
     const counters = { others: 0 }
@@ -124,7 +124,7 @@ test("a session that the cluster has lost is replaced, and other publishers' mes
     checkOthers(client, counters.others)
     if (!rested) throw new Error('not everything was answered and delivered after the last fault')
   })
-  fc.assert(run, { numRuns: 250 })
+  await fc.assert(run, { numRuns: 250 })
   t.pass()
 })
 

@@ -1,6 +1,6 @@
 /** A client periodically confirms what its program has handled, and never more. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { broadcastLine, CoreBench, dialledIn, linesIn, welcomeLine } from './support/core-bench.js'
 
 const epoch = '1.root#1' as never
@@ -105,14 +105,14 @@ test('handling a truncated message does not confirm the entry that replaced it',
   t.deepEqual(confirmed(bench), [7])
 })
 
-test('unhandled messages are never confirmed, and all handled ones eventually are', (t) => {
+test('unhandled messages are never confirmed, and all handled ones eventually are', async (t) => {
   const step = fc.oneof(
     fc.constant('hear' as const),
     fc.constant('handle' as const),
     fc.constant('move' as const),
     fc.integer({ min: 1, max: 700 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const bench = named({ confirmEvery: 5 })
       let [seen, handled, told] = [4, 4, 4]

@@ -30,7 +30,7 @@ test.serial('listeners that throw stop neither loops nor close', async (t) => {
   t.teardown(() => server.kill())
   const connection = await connect({ servers: addressOf(server) })
   const thrown: string[] = []
-  process.setUncaughtExceptionCaptureCallback((error) => thrown.push(error.message))
+  process.setUncaughtExceptionCaptureCallback((error) => thrown.push((error as Error).message))
   t.teardown(() => process.setUncaughtExceptionCaptureCallback(null))
   for (const event of ['broadcast', 'closed'] as const)
     connection.on(event, () => {

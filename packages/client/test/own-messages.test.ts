@@ -1,7 +1,7 @@
 /** The byte limits on a client's stored and in-flight outgoing messages. */
 import { defaultClientLimits } from '@jwp/client/core'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { OwnMessages } from '#dist/core/own-messages.js'
 
 const limits = {
@@ -25,7 +25,7 @@ test('the outgoing queue accepts one message that exceeds every byte limit, but 
   t.is(own.takeForWindow().length, 1)
 })
 
-test('for any sequence of events, in-flight messages are bounded, unsettled ones are kept, and ids have no gaps', (t) => {
+test('for any sequence of events, in-flight messages are bounded, unsettled ones are kept, and ids have no gaps', async (t) => {
   const step = fc.oneof(
     fc.record({ do: fc.constant('add' as const), bytes: fc.integer({ min: 1, max: 80 }) }),
     fc.record({ do: fc.constant('withdraw' as const), back: fc.nat(30) }),
@@ -73,7 +73,5 @@ test('for any sequence of events, in-flight messages are bounded, unsettled ones
       fill()
     }
   })
-  t.notThrows(() => {
-    fc.assert(property)
-  })
+  await t.notThrowsAsync(fc.assert(property))
 })

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { maxGrantCount, ticksPerMs, timestampAtUnixMs, type ClockMessage } from '@jwp/protocol'
 import { ClockCore, defaultClockCoreOptions, type ClockEffect } from '@jwp/clock-server/core'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const someday = Date.UTC(2026, 0, 1)
 
@@ -124,7 +124,7 @@ test('the clock persists a higher timestamp ceiling before it reaches the curren
   t.true(persists < 30, `the disk is written per step, not per request: ${persists} times`)
 })
 
-test('timestamps are unique and increasing despite restarts, wall-clock jumps and slow disks', (t) => {
+test('timestamps are unique and increasing despite restarts, wall-clock jumps and slow disks', async (t) => {
   const step = fc.oneof(
     {
       weight: 8,
@@ -140,7 +140,7 @@ test('timestamps are unique and increasing despite restarts, wall-clock jumps an
       }),
     },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
       let onDisk = 0
       let writing: number[] = []

@@ -1,6 +1,6 @@
 /** Replicated clocks elect one leader, and their timestamps stay unique and increasing under any fault. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Leadership, SharedClock, type LeadershipInput, type SharedClockEffect } from '@jwp/clock-server/core'
 import { SimulatedClocks, leaseMs, someday, timestampAt } from './support/simulated-clocks.js'
 
@@ -307,14 +307,14 @@ const idle = weigh(
     .map((ms) => (clocks: SimulatedClocks) => clocks.run(ms, { asks: false })),
 )
 
-function checkGuarantees(
+async function checkGuarantees(
   t: { deepEqual(a: unknown, b: unknown): unknown },
   rate: { min: number; max: number },
   more: fc.WeightedArbitrary<(clocks: SimulatedClocks) => void>[],
   excused: readonly string[] = [],
-): void {
+): Promise<void> {
   const rates = fc.tuple(...Array.from({ length: 3 }, () => fc.double({ ...rate, noNaN: true })))
-  fc.assert(
+  await fc.assert(
     fc.property(rates, steps([...more, idle]), fc.boolean(), (speeds, story, mayIdle) => {
       const clocks = new SimulatedClocks(speeds, mayIdle)
       while (clocks.leaders().length === 0) clocks.run(10)
@@ -332,16 +332,16 @@ function checkGuarantees(
 
 const nearlyEqual = { min: 0.955, max: 1.045 }
 
-test('timestamps increase across all servers, despite sleeping clocks and lost or delayed store calls', (t) => {
-  checkGuarantees(t, nearlyEqual, [sleep])
+test('timestamps increase across all servers, despite sleeping clocks and lost or delayed store calls', async (t) => {
+  await checkGuarantees(t, nearlyEqual, [sleep])
 })
 
-test('timestamps increase across all servers when wall clocks jump', (t) => {
-  checkGuarantees(t, nearlyEqual, [wallClockJumps])
+test('timestamps increase across all servers when wall clocks jump', async (t) => {
+  await checkGuarantees(t, nearlyEqual, [wallClockJumps])
 })
 
-test('with arbitrary clock drift, timestamps stay unique and increase for each client', (t) => {
-  checkGuarantees(t, { min: 0.2, max: 5 }, [sleep, wallClockJumps], ['rises'])
+test('with arbitrary clock drift, timestamps stay unique and increase for each client', async (t) => {
+  await checkGuarantees(t, { min: 0.2, max: 5 }, [sleep, wallClockJumps], ['rises'])
 })
 
 test('timestamps granted while wall clocks were three days fast are accepted by every later leader', (t) => {

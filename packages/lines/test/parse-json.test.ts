@@ -2,12 +2,12 @@
 import { maxJsonDepth } from '@jwp/protocol'
 import { decodeModifiedUtf8, parseModifiedUtf8Line, parseUtf8Line } from '@jwp/lines'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const parseError = 'JSON parse error while parsing message'
 
-test('parseUtf8Line parses any valid JSON value', (t) => {
-  fc.assert(
+test('parseUtf8Line parses any valid JSON value', async (t) => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = JSON.stringify(value)
       t.deepEqual(parseUtf8Line(Buffer.from(text)), { ok: true, value: JSON.parse(text) as unknown })
@@ -15,8 +15,8 @@ test('parseUtf8Line parses any valid JSON value', (t) => {
   )
 })
 
-test('parsing arbitrary bytes returns a value or an error', (t) => {
-  fc.assert(
+test('parsing arbitrary bytes returns a value or an error', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       for (const parsed of [parseUtf8Line(Buffer.from(bytes)), parseModifiedUtf8Line(Buffer.from(bytes))]) {
         t.true(parsed.ok || parsed.info.startsWith(parseError))
@@ -66,10 +66,10 @@ function modifiedUtf8(text: string): Buffer {
   return Buffer.from(bytes)
 }
 
-test('modified UTF-8 decodes any Java string, including surrogates and NUL', (t) => {
+test('modified UTF-8 decodes any Java string, including surrogates and NUL', async (t) => {
   t.deepEqual([...modifiedUtf8('\u0000')], [0xc0, 0x80])
   t.is(modifiedUtf8('😀').length, 6)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 100 }), (text) => {
       t.is(decodeModifiedUtf8(modifiedUtf8(text)), text)
     }),

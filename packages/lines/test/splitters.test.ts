@@ -1,7 +1,7 @@
 /** The splitters return the same lines however the input is chunked. */
 import { LineSplitter, WriteUtfSplitter, type Splitter } from '@jwp/lines'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** The lines produced when the bytes arrive in chunks of these lengths, used cyclically. */
 function linesOf(splitter: Splitter, bytes: Buffer, pieces: readonly number[]): string[] {
@@ -25,8 +25,8 @@ const content = fc.string({
 })
 const lineEnd = fc.constantFrom('\n', '\r\n', '\r', '\n\n', '\r\r', '\n\r', '\r\n\r\n')
 
-test('LineSplitter handles any line terminators and any chunking', (t) => {
-  fc.assert(
+test('LineSplitter handles any line terminators and any chunking', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(content, lineEnd)), fc.option(content), pieces, (lines, rest, lengths) => {
       const text = lines.map((line) => line.join('')).join('') + (rest ?? '')
       const expected = [...lines.map(([line]) => line), ...(rest === null ? [] : [rest])]
@@ -55,9 +55,9 @@ const frame = (message: Buffer): Buffer => {
   return Buffer.concat([length, message])
 }
 
-test('WriteUtfSplitter handles any messages and any chunking', (t) => {
+test('WriteUtfSplitter handles any messages and any chunking', async (t) => {
   const message = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 10 }), pieces, (messages, lengths) => {
       const bytes = Buffer.concat(messages.map(frame))
       const expected = messages.map((each) => each.toString('latin1'))

@@ -1,5 +1,5 @@
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { deeds, type Act, type Deed, type Scene } from '@jwp/simulator/play'
 import { urlOf, parseUrl } from '#dist/play/plan/address.js'
 import { defaultScene, type Scenario } from '#dist/play/plan/scenario.js'
@@ -23,8 +23,8 @@ const places: fc.Arbitrary<Scenario> = fc.record({
   step: fc.option(fc.integer({ min: 1, max: 7 }), { nil: undefined }),
 })
 
-test('a playground scenario survives a round trip through its URL', (t) => {
-  fc.assert(
+test('a playground scenario survives a round trip through its URL', async (t) => {
+  await fc.assert(
     fc.property(places, (scenario) => {
       t.deepEqual(parseUrl(urlOf(scenario)), { scenario, trouble: [] })
     }),
@@ -61,8 +61,6 @@ test('a playground URL preserves strict mode, and an unknown mode is reported', 
   t.deepEqual(parseUrl('#seed=1&mode=lax').trouble, ['mode must be default or strict, not “lax”'])
 })
 
-test('parsing arbitrary text as a playground URL never throws', (t) => {
-  t.notThrows(() => {
-    fc.assert(fc.property(fc.string(), (text) => void parseUrl(text)))
-  })
+test('parsing arbitrary text as a playground URL never throws', async (t) => {
+  await t.notThrowsAsync(fc.assert(fc.property(fc.string(), (text) => void parseUrl(text))))
 })

@@ -1,5 +1,5 @@
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { nearestTo } from '#dist/tree/nearest.js'
 import { placeTree, type TreeNode } from '#dist/tree/place-tree.js'
 
@@ -11,8 +11,8 @@ const trees: fc.Arbitrary<readonly TreeNode[]> = fc
     parents.map((parent, i) => ({ id: `n${i}`, parent: parent === i ? undefined : `n${parent}` })),
   )
 
-test('each tree node gets a distinct position within the frame', (t) => {
-  fc.assert(
+test('each tree node gets a distinct position within the frame', async (t) => {
+  await fc.assert(
     fc.property(trees, (nodes) => {
       const spots = [...placeTree(nodes, frame).values()]
       t.is(spots.length, nodes.length)

@@ -1,6 +1,6 @@
 /** Changes to an ACL rule converge in any order, and the strictest of concurrent changes wins. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   asPublisherId,
   changedRule,
@@ -51,17 +51,21 @@ const outcome = (changes: readonly Change[]): unknown => {
   return row && { heads: [...row.heads].sort(), verdict: verdictOf(row) }
 }
 
-test('changes to an ACL rule give the same result in any order', (t) => {
+test('changes to an ACL rule give the same result in any order', async (t) => {
   const step = fc.record({ isLeft: fc.boolean(), meets: fc.boolean(), verdict: fc.constantFrom(...verdicts) })
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 8 }), fc.infiniteStream(fc.nat()), (steps, dice) => {
-      const changes = changesOf(steps)
-      const mixed = changes
-        .map((change) => [dice.next().value as number, change] as const)
-        .sort(([a], [b]) => a - b)
-        .map(([, change]) => change)
-      t.deepEqual(outcome(mixed), outcome(changes))
-    }),
+  await fc.assert(
+    fc.property(
+      fc.array(step, { maxLength: 8 }),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (steps, dice) => {
+        const changes = changesOf(steps)
+        const mixed = changes
+          .map((change) => [dice.next().value as number, change] as const)
+          .sort(([a], [b]) => a - b)
+          .map(([, change]) => change)
+        t.deepEqual(outcome(mixed), outcome(changes))
+      },
+    ),
   )
 })
 
@@ -85,8 +89,8 @@ const topics = ['a', 'b', 'c'].flatMap((x) =>
   ),
 )
 
-test('filterCovers and filtersOverlap agree with the sets of topics that the filters match', (t) => {
-  fc.assert(
+test('filterCovers and filtersOverlap agree with the sets of topics that the filters match', async (t) => {
+  await fc.assert(
     fc.property(filter, filter, (one, other) => {
       const both = topics.filter((topic) => filterMatches(one, topic) && filterMatches(other, topic))
       t.is(filtersOverlap(one, other), both.length > 0, `${one} and ${other} overlap`)

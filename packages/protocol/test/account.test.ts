@@ -1,6 +1,6 @@
 /** Changes to an account converge in any order, and the strictest of concurrent changes wins. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   accountBodyShape,
   accountRowShape,
@@ -69,9 +69,9 @@ const outcome = (row: AccountRow | undefined): unknown =>
     isOperators: secretWordOf(row)?.isOperators,
   }
 
-test('the order of account changes does not matter', (t) => {
-  fc.assert(
-    fc.property(steps, fc.infiniteStream(fc.nat()), (all, dice) => {
+test('the order of account changes does not matter', async (t) => {
+  await fc.assert(
+    fc.property(steps, fc.iterator(fc.nat(), { minLength: Infinity }), (all, dice) => {
       const changes = changesOf(all)
       const mixed = changes
         .map((change) => [dice.next().value as number, change] as const)
@@ -82,8 +82,8 @@ test('the order of account changes does not matter', (t) => {
   )
 })
 
-test('when two logs merge, an account change that one lacks takes effect once, however many servers republish it', (t) => {
-  fc.assert(
+test('when two logs merge, an account change that one lacks takes effect once, however many servers republish it', async (t) => {
+  await fc.assert(
     fc.property(steps, steps, fc.integer({ min: 1, max: 3 }), (all, others, servers) => {
       const ours = after(changesOf(all))
       // The other log's changes come from different publishers.

@@ -11,7 +11,7 @@ import {
   type ClientLine,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const platform = {
   encodeUtf8: (text: string) => Buffer.from(text),
@@ -123,7 +123,7 @@ test('the batch parser leaves an unusual or invalid message to the line-by-line 
   t.is(countOf('{"command":"ACTIVITY_MESSAGE","activity":{},"secret":"x"}\n'), 0)
 })
 
-test('for arbitrary text, batch parsing agrees with line-by-line parsing', (t) => {
+test('for arbitrary text, batch parsing agrees with line-by-line parsing', async (t) => {
   const json = fc.json({ maxDepth: 4 })
   const cut = fc
     .tuple(json, fc.nat(), fc.constantFrom('"', '{', '}', ',', ' ', '\\', '0', ''))
@@ -133,7 +133,7 @@ test('for arbitrary text, batch parsing agrees with line-by-line parsing', (t) =
     })
   const member = fc.oneof(json, cut).map((value) => `{"a":${value}}`)
   const lines = fc.array(fc.oneof(member, json), { minLength: 1, maxLength: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(lines, (activities) => {
       const texts = activities.map((activity) => message(activity))
       const read = readActivityLines(Buffer.from(texts.map((text) => `${text}\n`).join('')))

@@ -18,7 +18,7 @@ import {
   type ReadClientLine,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const platform = {
   encodeUtf8: (text: string) => Buffer.from(text),
@@ -151,8 +151,8 @@ const almostJson = fc
     }, text),
   )
 
-test('scanJson accepts exactly what JSON.parse accepts', (t) => {
-  fc.assert(
+test('scanJson accepts exactly what JSON.parse accepts', async (t) => {
+  await fc.assert(
     fc.property(fc.oneof(jsonText, almostJson, fc.string()), (text) => {
       // A lone surrogate becomes another character on the wire, which changes nothing about the syntax.
       t.is(scanJson(Buffer.from(text)).ok, isJson(text), text)
@@ -161,8 +161,8 @@ test('scanJson accepts exactly what JSON.parse accepts', (t) => {
   )
 })
 
-test('for any valid line, subscribers get the activity that JSON.parse would read', (t) => {
-  fc.assert(
+test('for any valid line, subscribers get the activity that JSON.parse would read', async (t) => {
+  await fc.assert(
     fc.property(jsonText, jsonText, fc.string({ unit: 'binary' }), (one, activity, username) => {
       const text = `{"x":${one},"activity":${activity},"id":5}`
       const result = read(text)
@@ -218,7 +218,7 @@ test("an activity that would exceed the subscribers' line limit is refused with 
   t.regex(whyTooLong(maxFinishedLineBytes, 1_000)!, /^the activity was not published: /)
 })
 
-test('the envelope around an activity is parsed as by JSON.parse, in the common layout and near misses of it', (t) => {
+test('the envelope around an activity is parsed as by JSON.parse, in the common layout and near misses of it', async (t) => {
   const around = fc.tuple(
     fc.constantFrom('{', ' {', '{ ', '[', '\ufeff{'),
     fc.constantFrom(
@@ -259,7 +259,7 @@ test('the envelope around an activity is parsed as by JSON.parse, in the common 
     fc.constantFrom('}', ' }', '} ', ',"id":2}', ',"activity":{"b":2}}', ']', ''),
   )
   let usual = 0
-  fc.assert(
+  await fc.assert(
     fc.property(around, (parts) => {
       const text = parts.join('')
       const result = read(text)

@@ -7,7 +7,7 @@ import {
   type ClockMessage,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { mutated } from './support/mutate.js'
 
 const messages: readonly ClockMessage[] = [
@@ -22,8 +22,8 @@ for (const message of messages) {
     t.deepEqual(clockMessageFromWire(structuredClone(clockMessageToWire(message))), message)
   })
 
-  test(`a corrupted ${message.type} is either rejected or still well-formed`, (t) => {
-    fc.assert(
+  test(`a corrupted ${message.type} is either rejected or still well-formed`, async (t) => {
+    await fc.assert(
       fc.property(mutated(clockMessageToWire(message)), (raw) => {
         try {
           t.deepEqual(Object.keys(clockMessageFromWire(raw)).sort(), Object.keys(message).sort())

@@ -1,14 +1,14 @@
 /** A device is told apart from its user, and from all other users and devices, whatever they are called. */
 import { isDevice, maxDeviceBytes, recipientOf, userOfRecipient, whyNoDevice } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** Usernames include control characters, because earlier releases allowed such names to be registered. */
 const username = fc.string({ unit: fc.constantFrom('a', 'b', '\n', '\u0000'), minLength: 1, maxLength: 4 })
 const device = fc.string({ unit: fc.constantFrom('a', 'b', ' '), maxLength: 3 })
 
-test('every user and device has a distinct recipient key', (t) => {
-  fc.assert(
+test('every user and device has a distinct recipient key', async (t) => {
+  await fc.assert(
     fc.property(username, device, username, device, (ann, phone, bob, desktop) => {
       const isSame = ann === bob && phone === desktop
       t.is(recipientOf(ann, phone) === recipientOf(bob, desktop), isSame)

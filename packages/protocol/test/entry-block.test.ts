@@ -21,21 +21,21 @@ import {
   type PendingEntry,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { logEntry, logRun, pendingEntry } from './support/server-message-arbitraries.js'
 
 const blockOf = (parts: readonly Uint8Array[]): Uint8Array => new PackedMessage(parts).toBytes()
 
-test('any log entries survive packing and unpacking', (t) => {
-  fc.assert(
+test('any log entries survive packing and unpacking', async (t) => {
+  await fc.assert(
     fc.property(fc.array(logEntry, { maxLength: 60 }), (entries) => {
       t.deepEqual(entriesIn(unpackLog(blockOf(packLog(logRuns(entries))))), entries)
     }),
   )
 })
 
-test('any pending entries survive packing and unpacking', (t) => {
-  fc.assert(
+test('any pending entries survive packing and unpacking', async (t) => {
+  await fc.assert(
     fc.property(fc.array(pendingEntry, { maxLength: 60 }), (entries) => {
       t.deepEqual(pendingIn(unpackPending(blockOf(packPending(pendingRuns(entries))))), entries)
     }),
@@ -67,7 +67,7 @@ test('a block can be unpacked from the middle of a larger buffer', (t) => {
   t.deepEqual(entriesIn(unpackLog(frame.subarray(3, 3 + block.length))), entriesIn(runs))
 })
 
-test('a corrupted block is either rejected or still well-formed', (t) => {
+test('a corrupted block is either rejected or still well-formed', async (t) => {
   let refused = 0
   const change = fc.record({ at: fc.nat(), byte: fc.nat(255) })
   const spoilt = fc
@@ -83,7 +83,7 @@ test('a corrupted block is either rejected or still well-formed', (t) => {
       for (const { at, byte } of changes) if (bytes.length > 0) bytes[at % bytes.length] = byte
       return bytes
     })
-  fc.assert(
+  await fc.assert(
     fc.property(spoilt, (block) => {
       try {
         const runs = unpackLog(block, 100)
@@ -256,7 +256,7 @@ test('very long bodies survive packing', (t) => {
   t.true(Buffer.from(unpacked!.bodies).equals(run.bodies))
 })
 
-test('consecutive entries are packed as one group (run), however the input was split', (t) => {
+test('consecutive entries are packed as one group (run), however the input was split', async (t) => {
   const cutRuns = fc.array(logRun, { maxLength: 10 }).chain((runs) =>
     fc.tuple(
       fc.constant(runs),
@@ -269,7 +269,7 @@ test('consecutive entries are packed as one group (run), however the input was s
         ),
     ),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(cutRuns, ([runs, pieces]) => {
       t.deepEqual(blockOf(packLog(pieces)), blockOf(packLog(runs)))
       t.deepEqual(blockOf(packPending(pieces)), blockOf(packPending(runs)))

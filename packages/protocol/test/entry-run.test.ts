@@ -15,7 +15,7 @@ import {
   type PendingEntry,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { logEntry, logRun, pendingEntry, pendingRun } from './support/server-message-arbitraries.js'
 
 const publisher = asPublisherId('p')
@@ -31,9 +31,9 @@ test("an EntryRun with a single entry uses that entry's body without copying it"
   t.is(EntryRun.ofBodies(publisher, 'activity', 7, [body]).bytes, body)
 })
 
-test('an EntryRun stores entry bodies back to back, with consecutive sequence numbers', (t) => {
+test('an EntryRun stores entry bodies back to back, with consecutive sequence numbers', async (t) => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 20 }), { minLength: 1, maxLength: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, fc.integer({ min: 1, max: 1_000 }), (bodies, firstN) => {
       const run = EntryRun.ofBodies(publisher, 'activity', firstN, bodies)
       t.deepEqual(
@@ -58,8 +58,8 @@ const cut = logRun.chain((run) =>
     .map(([a, b]): [LogRun, number, number] => [run, Math.min(a, b), Math.max(a, b) + 1]),
 )
 
-test('a slice of an EntryRun, and a slice of that slice, has the entries of its range without copying', (t) => {
-  fc.assert(
+test('a slice of an EntryRun, and a slice of that slice, has the entries of its range without copying', async (t) => {
+  await fc.assert(
     fc.property(cut, fc.nat(3), ([run, from, to], more) => {
       const entries = entriesIn([run])
       const part = run.slice(from, to)
@@ -101,8 +101,8 @@ test('EntryRun.endWithin includes the entries that fit into a byte limit, and al
   t.is(run.endWithin(0, -5), 1)
 })
 
-test("EntryRun.endWithin finds the same end for a byte limit as adding up the entries' body sizes does", (t) => {
-  fc.assert(
+test("EntryRun.endWithin finds the same end for a byte limit as adding up the entries' body sizes does", async (t) => {
+  await fc.assert(
     fc.property(cut, fc.nat(80), ([whole, start], maxBytes) => {
       // Slice first, to cover runs that start in the middle of their buffer.
       const run = whole.slice(start)
@@ -116,8 +116,8 @@ test("EntryRun.endWithin finds the same end for a byte limit as adding up the en
   )
 })
 
-test('entries keep their content when they are given a log position, and when a truncation takes it away', (t) => {
-  fc.assert(
+test('entries keep their content when they are given a log position, and when a truncation takes it away', async (t) => {
+  await fc.assert(
     fc.property(pendingRun, (run) => {
       const ordered = LogRun.ordered(run, asEpoch('3.a'), 9)
       const entries = pendingIn([run])
@@ -136,8 +136,8 @@ test('entries keep their content when they are given a log position, and when a 
   )
 })
 
-test('entries are grouped into as few EntryRuns as possible, and can be read back', (t) => {
-  fc.assert(
+test('entries are grouped into as few EntryRuns as possible, and can be read back', async (t) => {
+  await fc.assert(
     fc.property(fc.array(logEntry), fc.array(pendingEntry), (logged, waiting) => {
       const runs = logRuns(logged)
       t.deepEqual(entriesIn(runs), logged)

@@ -10,7 +10,7 @@ import {
   type PendingEntry,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pendingRun } from './support/server-message-arbitraries.js'
 
 const entry = (n: number, length: number): PendingEntry => ({
@@ -54,8 +54,8 @@ function plainBatches(entries: readonly PendingEntry[], maxEntries: number, maxB
   return count === 0 ? counts : [...counts, count]
 }
 
-test('inBatches yields all entries in order, in batches that are as large as the limits allow', (t) => {
-  fc.assert(
+test('inBatches yields all entries in order, in batches that are as large as the limits allow', async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(pendingRun, { maxLength: 20 }),
       fc.integer({ min: 1, max: 12 }),

@@ -12,16 +12,16 @@ import {
   type SessionId,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const session = 'ab'.repeat(16) as SessionId
 
-test('every username maps to a distinct, valid inbox topic', (t) => {
+test('every username maps to a distinct, valid inbox topic', async (t) => {
   const name = fc.oneof(
     fc.string({ minLength: 1, maxLength: 40 }),
     fc.constantFrom('a/b', '+', '#', 'a%2Fb', '%', '$', 'größe'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, (one, other) => {
       t.is(whyNoTopic(inboxOf(one)), undefined)
       t.true(isOwnInbox(`${inboxOf(one)}/#`, one, undefined))

@@ -1,9 +1,9 @@
 /** A server's command is a single line for every kind of line reader. */
 import { nameForOneLine } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
-test('an encoded name parses back unchanged and contains no line break', (t) => {
+test('an encoded name parses back unchanged and contains no line break', async (t) => {
   const character = fc.constantFrom(
     'a',
     '"',
@@ -19,7 +19,7 @@ test('an encoded name parses back unchanged and contains no line break', (t) => 
     'é',
     '😀',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: character }), (name) => {
       const text = nameForOneLine(name)
       t.is(JSON.parse(text), name)

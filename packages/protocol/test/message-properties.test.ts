@@ -1,7 +1,7 @@
 /** The codec of `meta.props`. */
 import { decodeProperties, encodeProperties, whyNoProperties } from '@jwp/protocol/internal'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const text = {
   encodeUtf8: (value: string): Uint8Array => Buffer.from(value),
@@ -11,11 +11,11 @@ const base64 = fc
   .uint8Array({ maxLength: 600, size: 'max' })
   .map((bytes) => Buffer.from(bytes).toString('base64'))
 
-test('decoding returns the message properties that were encoded', (t) => {
+test('decoding returns the message properties that were encoded', async (t) => {
   const string = fc.string({ unit: 'binary' })
   const userProperties = fc.array(fc.tuple(string, string), { minLength: 1 })
   const fields = { contentType: string, responseTopic: string, correlationData: base64, userProperties }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record(fields, { requiredKeys: [] }), (properties) => {
       t.deepEqual<object, object>(decodeProperties(encodeProperties(properties, text), text), {
         ...properties,

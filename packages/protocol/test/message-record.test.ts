@@ -5,7 +5,7 @@
 import { buildRecord, endingFor, metaOf, payloadOfRecord, userOfLine, type MessageMeta } from '@jwp/protocol'
 import { hasMetaMember, pooledBytes, stampOf, writeRecord } from '@jwp/protocol/internal'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const text = {
   encodeUtf8: (value: string): Uint8Array => new TextEncoder().encode(value),
@@ -31,8 +31,8 @@ const metas: fc.Arbitrary<MessageMeta> = fc.record(
   { requiredKeys: [], noNullPrototype: true },
 )
 
-test('a stored message is one line of JSON, from which its payload, user and metadata can be read back', (t) => {
-  fc.assert(
+test('a stored message is one line of JSON, from which its payload, user and metadata can be read back', async (t) => {
+  await fc.assert(
     fc.property(payloads, users, metas, (payload, user, meta) => {
       const line = buildRecord(payload, meta, endingFor(user, text), text)!
       const parsed = JSON.parse(text.decodeUtf8(line)) as { activity: Record<string, unknown>; meta: object }
@@ -48,9 +48,9 @@ test('a stored message is one line of JSON, from which its payload, user and met
   )
 })
 
-test('stored messages built in pooled memory with cached metadata equal ordinary ones, and later writes do not change them', (t) => {
+test('stored messages built in pooled memory with cached metadata equal ordinary ones, and later writes do not change them', async (t) => {
   const [meta, ending] = [Object.freeze({ qos: 1 }), endingFor('ann', text)]
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(payloads, { maxLength: 40 }), (all) => {
       t.deepEqual(
         all.map((payload) => writeRecord(payload, meta, ending, text, pooledBytes)),

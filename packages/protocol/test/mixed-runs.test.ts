@@ -18,7 +18,7 @@ import {
 } from '@jwp/protocol'
 import { joinedInLog, RunBuilder, runsOfLines, uniformRuns, unpackMessage } from '@jwp/protocol/internal'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const epoch = asEpoch('1.a')
 /** `FUZZ_RUNS=1000000` makes the last property a fuzzing run. */
@@ -65,8 +65,8 @@ const shapeOf = (runs: readonly LogRun[]): unknown[] =>
     ...[publisher, firstN, count, topic, retain, firstTimestamp, columns],
   ])
 
-test('entries with different topics and publishers can share one buffer (a mixed run), and be read back from it and from any slice', (t) => {
-  fc.assert(
+test('entries with different topics and publishers can share one buffer (a mixed run), and be read back from it and from any slice', async (t) => {
+  await fc.assert(
     fc.property(messages, fc.nat(), fc.nat(), (entries, a, b) => {
       const from = a % entries.length
       const part = entries.slice(from, from + 1 + (b % (entries.length - from)))
@@ -80,8 +80,8 @@ test('entries with different topics and publishers can share one buffer (a mixed
   )
 })
 
-test('a packed batch of varied topics and publishers yields the same entries in an earlier release and in this one', (t) => {
-  fc.assert(
+test('a packed batch of varied topics and publishers yields the same entries in an earlier release and in this one', async (t) => {
+  await fc.assert(
     fc.property(messages, fc.nat(), (entries, cut) => {
       const [whole, at] = [mixed(entries), cut % entries.length]
       const bytes = bytesOfLog(at === 0 ? [whole] : [whole.slice(0, at), whole.slice(at)])
@@ -92,8 +92,8 @@ test('a packed batch of varied topics and publishers yields the same entries in 
   )
 })
 
-test("unpacking a child's batch of not yet logged entries never groups the entries of different publishers together", (t) => {
-  fc.assert(
+test("unpacking a child's batch of not yet logged entries never groups the entries of different publishers together", async (t) => {
+  await fc.assert(
     fc.property(messages, (entries) => {
       const runs = logRuns(entries)
       const found = runsIn(packMessage({ type: 'UP', batch: 1, runs })!.toBytes(), true)
@@ -116,9 +116,9 @@ test('a thousand messages with distinct topics and publishers are unpacked into 
   t.deepEqual(entriesIn(runs), entries)
 })
 
-test("a client's messages are grouped into few buffers (runs), and a long sequence on one topic gets its own", (t) => {
+test("a client's messages are grouped into few buffers (runs), and a long sequence on one topic gets its own", async (t) => {
   const publisher = asPublisherId('p')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(1, 2, 33), { minLength: 1, maxLength: 12 }), (counts) => {
       const builder = new RunBuilder('activity')
       let n = 4
@@ -137,7 +137,7 @@ test("a client's messages are grouped into few buffers (runs), and a long sequen
   )
 })
 
-test('a corrupted batch is rejected whole with a reason, or is read as an earlier release reads it', (t) => {
+test('a corrupted batch is rejected whole with a reason, or is read as an earlier release reads it', async (t) => {
   const read = (bytes: Uint8Array, mixes: boolean): unknown => {
     try {
       const runs = runsIn<LogRun>(bytes, mixes) as readonly LogRun[] | undefined
@@ -149,7 +149,7 @@ test('a corrupted batch is rejected whole with a reason, or is read as an earlie
   }
   const outcomes = new Set<string>()
   const changes = fc.array(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 2, 0x7f, 0xff)), { maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       messages,
       fc.boolean(),

@@ -8,7 +8,7 @@ import {
   type PublisherId,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const publishers = ['p', 'q'].map(asPublisherId)
 const [p, q] = publishers as [PublisherId, PublisherId]
@@ -66,8 +66,8 @@ const step = fc.oneof(
 const byPublisher = (entries: readonly PendingEntry[]): PendingEntry[] =>
   publishers.flatMap((who) => entries.filter(({ publisher }) => publisher === who))
 
-test('after any additions and removals, a RunTable, which stores entries in groups, matches a table that stores them one by one', (t) => {
-  fc.assert(
+test('after any additions and removals, a RunTable, which stores entries in groups, matches a table that stores them one by one', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const table = new RunTable()
       const plain = new PlainTable()
@@ -95,8 +95,8 @@ test('after any additions and removals, a RunTable, which stores entries in grou
   )
 })
 
-test('RunTable look-ups by publisher and sequence number match those of a simple reference implementation', (t) => {
-  fc.assert(
+test('RunTable look-ups by publisher and sequence number match those of a simple reference implementation', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), fc.integer({ min: 1, max: 8 }), (steps, most) => {
       const table = new RunTable()
       const plain = new PlainTable()

@@ -17,7 +17,7 @@ import {
   type ServerMessage,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { mutated } from './support/mutate.js'
 import { received } from './support/received.js'
 import { anyMessage, messageOf, messageTypes } from './support/server-message-arbitraries.js'
@@ -31,8 +31,8 @@ function plain(message: ServerMessage | ForeignMessage): object {
 }
 
 for (const type of messageTypes) {
-  test(`${type} survives a round trip through the server protocol`, (t) => {
-    fc.assert(
+  test(`${type} survives a round trip through the server protocol`, async (t) => {
+    await fc.assert(
       fc.property(messageOf(type), (message) => {
         t.deepEqual(plain(fromWire(received(message))), plain(message))
       }),
@@ -41,10 +41,10 @@ for (const type of messageTypes) {
   })
 }
 
-test('a corrupted server message is either rejected or still well-formed', (t) => {
+test('a corrupted server message is either rejected or still well-formed', async (t) => {
   const spoilt = anyMessage.chain((message) => mutated(received(message)))
   let refused = 0
-  fc.assert(
+  await fc.assert(
     fc.property(spoilt, (raw) => {
       const outcome = read(raw)
       if (outcome instanceof MalformedMessage || outcome.type === 'FOREIGN') refused++

@@ -1,7 +1,7 @@
 /** What is a topic, what is a filter, and what matches. */
 import { filterMatches, whyNoFilter, whyNoTopic } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const level = fc.constantFrom('a', 'b', 'ab', '', '$a', 'ß')
 const topicLevels = fc.array(level, { minLength: 1, maxLength: 5 })
@@ -17,9 +17,9 @@ function matches([chosen, ...others]: readonly string[], [level, ...rest]: reado
   return (chosen === '+' || chosen === level) && matches(others, rest)
 }
 
-test('a topic filter matches as the MQTT standard specifies', (t) => {
+test('a topic filter matches as the MQTT standard specifies', async (t) => {
   let matched = 0
-  fc.assert(
+  await fc.assert(
     fc.property(filterLevels, topicLevels, (filter, topic) => {
       const isHidden = topic[0]!.startsWith('$') && ['+', '#'].includes(filter[0]!)
       const expected = !isHidden && matches(filter, topic)
@@ -31,8 +31,8 @@ test('a topic filter matches as the MQTT standard specifies', (t) => {
   t.true(matched > 50)
 })
 
-test('a filter without wildcards matches the topic of this name alone', (t) => {
-  fc.assert(
+test('a filter without wildcards matches the topic of this name alone', async (t) => {
+  await fc.assert(
     fc.property(topicLevels, topicLevels, (one, other) => {
       t.is(filterMatches(one.join('/'), other.join('/')), one.join('/') === other.join('/'))
     }),

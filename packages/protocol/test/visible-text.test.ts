@@ -1,7 +1,7 @@
 /** Making untrusted text safe for a terminal. */
 import { visibleJson, visibleText } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 test('control and invisible characters are escaped', (t) => {
   for (const code of [
@@ -18,8 +18,8 @@ test('text in any language, and emoji, are left unchanged', (t) => {
     t.is(visibleText(text), text)
 })
 
-test('escaping hidden characters does not change a JSON value', (t) => {
-  fc.assert(
+test('escaping hidden characters does not change a JSON value', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const json = visibleJson(JSON.stringify({ text }))
       t.deepEqual(JSON.parse(json), { text })

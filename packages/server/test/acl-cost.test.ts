@@ -1,6 +1,6 @@
 /** An ACL check costs what can match it, a change costs those whom it concerns, and neither alters a verdict. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   accessKeyOf,
   asClientId,
@@ -92,13 +92,13 @@ const filterOf = (...levels: string[]): fc.Arbitrary<string> =>
     )
     .map((parts) => parts.flat().join('/') || '#')
 
-test('comparing two filters in place gives the same result as comparing their levels', (t) => {
+test('comparing two filters in place gives the same result as comparing their levels', async (t) => {
   const agree = (one: string, other: string): boolean =>
     filtersOverlap(one, other) === plainlyOverlap(one, other)
-  t.notThrows(() => fc.assert(fc.property(filterOf(), filterOf(), agree), { numRuns: 2_000 }))
+  await t.notThrowsAsync(fc.assert(fc.property(filterOf(), filterOf(), agree), { numRuns: 2_000 }))
 })
 
-test('indexed ACL checks give the same verdicts as trying every rule, in every version', (t) => {
+test('indexed ACL checks give the same verdicts as trying every rule, in every version', async (t) => {
   const filter = filterOf('{user}', '{client}')
   const who = fc.constantFrom('everyone', 'everyone', 'everyone', 'users', 'anonymous', 'user:a')
   const verdict = fc.constantFrom<'allow' | 'deny'>('allow', 'deny')
@@ -137,7 +137,7 @@ test('indexed ACL checks give the same verdicts as trying every rule, in every v
       return versions.every(agrees)
     },
   )
-  fc.assert(property, { numRuns: 50 })
+  await fc.assert(property, { numRuns: 50 })
   t.is(seen.size, 6)
 })
 

@@ -1,6 +1,6 @@
 /** Rules with `{user}` and `{client}`, and for `users`. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asPublisherId, filterMatches, inboxOf, whyNoRule, type AccessRow } from '@jwp/protocol'
 import { nothingStored, shownRuleOf } from '@jwp/server/core'
 import { AccessRules } from '#dist/core/broker/acl/access-rules.js'
@@ -127,7 +127,7 @@ test('a username is substituted only once, and is escaped as in its inbox topic'
   t.true(rules.allows('a/b', 'subscribe', inboxOf('a/b')))
 })
 
-test('ACL rules with {user} or {client} act as if the values were written out, and checking a filter agrees with checking its topics', (t) => {
+test('ACL rules with {user} or {client} act as if the values were written out, and checking a filter agrees with checking its topics', async (t) => {
   const name = (levels: string[], ends: string[]): fc.Arbitrary<string> =>
     fc
       .tuple(fc.array(fc.constantFrom(...levels), { maxLength: 2 }), fc.constantFrom(...levels, ...ends))
@@ -164,7 +164,7 @@ test('ACL rules with {user} or {client} act as if the values were written out, a
       )
     },
   )
-  t.notThrows(() => fc.assert(property, { seed: 35, numRuns: 3_000 }))
+  await t.notThrowsAsync(fc.assert(property, { seed: 35, numRuns: 3_000 }))
 })
 
 test('mistaken placeholders get a hint, unless the rule is marked literal', (t) => {

@@ -1,6 +1,6 @@
 /** The backlog of a device that was offline, against a model that checks each log index and filter separately. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { filterMatches, type DurableFilter } from '@jwp/protocol'
 import {
   truncateBacklog,
@@ -60,16 +60,16 @@ function expected({ durable, asked, awayRanges, upTo }: DurableBacklog, chosen: 
   return taken
 }
 
-test("a backlog includes a filter's messages from its start index on, and messages from offline periods only for durable filters", (t) => {
-  fc.assert(
+test("a backlog includes a filter's messages from its start index on, and messages from offline periods only for durable filters", async (t) => {
+  await fc.assert(
     fc.property(backlogs, fc.subarray(filters), (all, chosen) => {
       t.deepEqual(takenOf(all, chosen), expected(all, chosen))
     }),
   )
 })
 
-test("after a log truncation, a returning user's backlog of missed messages ends at the truncation point", (t) => {
-  fc.assert(
+test("after a log truncation, a returning user's backlog of missed messages ends at the truncation point", async (t) => {
+  await fc.assert(
     fc.property(backlogs, fc.subarray(filters), fc.nat(length), (all, chosen, end) => {
       const before = expected(all, chosen).filter((taken) => Number(taken.split(' ')[0]) <= end)
       t.deepEqual(takenOf(truncateBacklog(all, end), chosen), before)

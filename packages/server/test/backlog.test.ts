@@ -1,6 +1,6 @@
 /** The backlog of a returning user, against a model that checks each log index separately. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { openEnd, type PresenceRow } from '@jwp/protocol'
 import { countBacklog, backlogStart, backlogAfter, type Backlog } from '#dist/core/broker/durable/backlog.js'
 import { offlinePolicies } from '#dist/core/flags/policies.js'
@@ -24,8 +24,8 @@ const isIn = (all: PresenceRow['windows'], place: number): boolean =>
 const delivers = ({ after, skippedRanges }: Backlog, place: number): boolean =>
   place > after && !skippedRanges.some(([from, to]) => place > from && place <= to)
 
-test('with the offline policy "missed", a user\'s backlog holds the undelivered entries that were published while it was connected', (t) => {
-  fc.assert(
+test('with the offline policy "missed", a user\'s backlog holds the undelivered entries that were published while it was connected', async (t) => {
+  await fc.assert(
     fc.property(windows, fc.nat(length), (all, from) => {
       // A backlog is computed at login, so the user's last online interval must have no end yet.
       const now = length
@@ -41,8 +41,8 @@ test('with the offline policy "missed", a user\'s backlog holds the undelivered 
   )
 })
 
-test('the offline policy "all" delivers every entry after the user\'s cursor, and "none" only new entries', (t) => {
-  fc.assert(
+test('the offline policy "all" delivers every entry after the user\'s cursor, and "none" only new entries', async (t) => {
+  await fc.assert(
     fc.property(windows, fc.nat(2 * length), (all, from) => {
       const row = { windows: all }
       t.deepEqual(backlogAfter(row, from, length, 'all'), {
@@ -54,9 +54,9 @@ test('the offline policy "all" delivers every entry after the user\'s cursor, an
   )
 })
 
-test('countBacklog returns exactly the number of log entries that a returning user is sent', (t) => {
+test('countBacklog returns exactly the number of log entries that a returning user is sent', async (t) => {
   const between = (after: number, upTo: number): number => Math.max(0, upTo - after)
-  fc.assert(
+  await fc.assert(
     fc.property(windows, fc.nat(length), fc.nat(length), (all, from, upTo) => {
       const backlog = backlogAfter({ windows: [...all, [length, openEnd]] }, from, length, 'missed')
       const places = Array.from({ length: upTo }, (_, k) => k + 1)
@@ -65,8 +65,8 @@ test('countBacklog returns exactly the number of log entries that a returning us
   )
 })
 
-test('the log range that is kept for an offline user includes every entry of its backlog', (t) => {
-  fc.assert(
+test('the log range that is kept for an offline user includes every entry of its backlog', async (t) => {
+  await fc.assert(
     fc.property(windows, fc.nat(length), fc.constantFrom(...offlinePolicies), (all, cursor, policy) => {
       const row: PresenceRow = { cursor, windows: all, connections: [] }
       const first = backlogStart(row, policy)

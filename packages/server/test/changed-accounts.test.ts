@@ -1,6 +1,6 @@
 /** The account tables are functions of the log, whatever was truncated and applied again. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asEpoch, asPublisherId, type EntryKind, type LogEntry } from '@jwp/protocol'
 import { Amendments } from '#dist/core/broker/accounts/amendments.js'
 import { Directory } from '#dist/core/broker/accounts/directory.js'
@@ -91,8 +91,8 @@ const entries = fc
   .array(body, { maxLength: 14 })
   .map((all) => all.map(([kind, said], k) => entryOf(kind, said, k + 1)))
 
-test('a log truncation undoes account changes, and a snapshot at any index restores the same user accounts', (t) => {
-  fc.assert(
+test('a log truncation undoes account changes, and a snapshot at any index restores the same user accounts', async (t) => {
+  await fc.assert(
     fc.property(entries, entries, fc.nat(14), fc.nat(14), (log, other, cutAt, settledAt) => {
       const end = Math.min(cutAt, log.length)
       const settled = Math.min(settledAt, end)

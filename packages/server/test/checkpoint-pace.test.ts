@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asEpoch, asPublisherId, EntryRun, LogRun } from '@jwp/protocol'
 import { ChangeKeeper } from '#dist/shell/disk/change-keeper.js'
 import { ChangeWriter } from '#dist/shell/disk/tables/change-writer.js'
@@ -75,7 +75,7 @@ for (const isUrgent of [false, true])
     const expected = Buffer.alloc(12_000_000, 1)
     writeFileSync(path, expected)
     let end = 0
-    const sizes = fc.sample(fc.tuple(fc.nat(20_000), fc.nat(5_000)), { numRuns: 600, seed: 3 })
+    const sizes = await fc.sample(fc.tuple(fc.nat(20_000), fc.nat(5_000)), { numRuns: 600, seed: 3 })
     const ranges = sizes.map(([gap, length]) => [end + gap, (end += gap + length)] as const)
     ranges.push([end + 1, expected.length - 1])
     for (const [from, to] of ranges) expected.fill(0, from, to)

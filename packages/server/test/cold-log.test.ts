@@ -1,7 +1,7 @@
 /** A log whose older entries are only in its store. */
 import { deepStrictEqual } from 'node:assert'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun } from '@jwp/protocol'
 import { MemoryLogStore, type ServerEffect, type StoredBlock } from '@jwp/server/core'
 import { Log } from '#dist/core/replication/log/log.js'
@@ -33,7 +33,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom(...kinds), fc.integer({ min: 1, 
   size: 'large',
 })
 
-test('a disk-backed log behaves like an in-memory log, even while truncated entries are still on the disk', (t) => {
+test('a disk-backed log behaves like an in-memory log, even while truncated entries are still on the disk', async (t) => {
   let reads = 0
   const property = fc.property(steps, (all) => {
     const store = new WatchedStore()
@@ -63,7 +63,7 @@ test('a disk-backed log behaves like an in-memory log, even while truncated entr
     for (const [copy, expected] of copies) deepStrictEqual(entriesIn([...copy]), entriesIn(expected))
     reads += store.reads
   })
-  fc.assert(property, { numRuns: 30, seed: 27 })
+  await fc.assert(property, { numRuns: 30, seed: 27 })
   t.true(reads > 100)
 })
 

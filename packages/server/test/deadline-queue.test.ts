@@ -1,11 +1,11 @@
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { DeadlineQueue } from '#dist/core/base/deadline-queue.js'
 
-test('a deadline queue returns the due items in order, as a map of deadlines would', (t) => {
+test('a deadline queue returns the due items in order, as a map of deadlines would', async (t) => {
   const time = fc.oneof({ weight: 9, arbitrary: fc.nat(50) }, fc.constant(Infinity))
   const step = fc.tuple(fc.constantFrom('set', 'set', 'lower', 'lower', 'delete', 'take'), fc.nat(20), time)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const [queue, model] = [new DeadlineQueue<number>(), new Map<number, number>()]
       const dueMsOf = (item: number): number => model.get(item) ?? Infinity

@@ -2,8 +2,8 @@
 import test from 'ava'
 import { spaceFrom } from '#dist/shell/disk/folder/disk-space.js'
 
-const virtiofs = { bsize: 1_048_576, blocks: 1_000, bavail: 10 }
+const virtiofs = { bsize: 1_048_576, blocks: 1_000, bavail: 10, frsize: 4_096 }
 
 test('disk blocks are counted in units of frsize', (t) => {
-  t.deepEqual(spaceFrom({ ...virtiofs, frsize: 4_096 }, '.'), { bytes: 4_096_000, freeBytes: 40_960 })
+  t.deepEqual(spaceFrom(virtiofs), { bytes: 4_096_000, freeBytes: 40_960 })
 })

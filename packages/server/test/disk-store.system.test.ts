@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   asEpoch,
   asPublisherId,
@@ -78,7 +78,7 @@ async function restoredFrom(path: string, check = skipCheck): Promise<StoredStat
 
 test('the restored state is the sum of all stored changes, after any number of restarts', async (t) => {
   await fc.assert(
-    fc.asyncProperty(turns, fc.nat(40), async (all, reopenAfter) => {
+    fc.property(turns, fc.nat(40), async (all, reopenAfter) => {
       const path = join(mkdtempSync(join(tmpdir(), 'jwp-disk-test-')), 'data')
       const { changes, states } = changesOf(all)
       const stored: ServerInput[] = []
@@ -106,7 +106,7 @@ test('the restored state is the sum of all stored changes, after any number of r
 })
 
 test('a process that is killed while it writes leaves a prefix of its changes, with all that was reported stored', async (t) => {
-  const sample: Turn[] = fc.sample(turns, { numRuns: 200, seed: 7 }).flat()
+  const sample: Turn[] = (await fc.sample(turns, { numRuns: 200, seed: 7 })).flat()
   const { states } = changesOf(sample)
   // The order of an object's keys is not part of the state.
   const withSortedKeys = (_key: string, value: unknown): unknown =>
@@ -127,7 +127,7 @@ test('a process that is killed while it writes leaves a prefix of its changes, w
 
 test('changes that are only in the journal survive repeated crashes', async (t) => {
   await fc.assert(
-    fc.asyncProperty(turns, fc.integer({ min: 1, max: 9 }), async (all, changesPerLife) => {
+    fc.property(turns, fc.integer({ min: 1, max: 9 }), async (all, changesPerLife) => {
       const path = join(mkdtempSync(join(tmpdir(), 'jwp-disk-test-')), 'data')
       const { changes, states } = changesOf(all)
       for (let done = 0; done < changes.length; done += changesPerLife) {
@@ -176,7 +176,7 @@ const refusal = async (t: ExecutionContext, path: string, words: RegExp): Promis
 
 async function written(path: string): Promise<void> {
   const store = await openAndBegin(path)
-  for (const change of changesOf(fc.sample(turns, { numRuns: 10, seed: 3 }).flat()).changes)
+  for (const change of changesOf((await fc.sample(turns, { numRuns: 10, seed: 3 })).flat()).changes)
     store.store(change)
   await store.close()
 }

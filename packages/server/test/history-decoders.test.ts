@@ -1,6 +1,6 @@
 /** The decoders of the history's files return what was encoded, and nothing else. `FUZZ_RUNS` sets the effort. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asPublisherId, LogRun, MalformedBytes, viewOf } from '@jwp/protocol'
 import { ByteReader, ByteWriter, checksumOf, seedOf } from '#dist/core/broker/history/segments/bytes.js'
 import { maxShrinkage, unpack } from '#dist/core/broker/history/segments/envelope.js'
@@ -41,7 +41,7 @@ test("the history's checksum is MurmurHash3", (t) => {
   t.is(hashOf('Hello, world!', 0x9747_b28c), 0x2488_4cba)
 })
 
-test("numbers and texts in the history's files are read back unchanged", (t) => {
+test("numbers and texts in the history's files are read back unchanged", async (t) => {
   const property = fc.property(fc.array(fc.maxSafeNat()), text, fc.nat(3), (numbers, some, power) => {
     const [writer, long] = [new ByteWriter(0), some.repeat(10 ** power)]
     writer.numbers(numbers)
@@ -49,10 +49,10 @@ test("numbers and texts in the history's files are read back unchanged", (t) => 
     const reader = new ByteReader(writer.written)
     t.deepEqual([reader.numbers(), reader.text(), reader.isDone], [numbers, long, true])
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })
 
-test('a changed history record yields no message that differs from the original', (t) => {
+test('a changed history record yields no message that differs from the original', async (t) => {
   const [slice] = joined(range(1, 4).map((index) => messageAt(index, 'a/ü€', 20)))
   const writer = new ByteWriter()
   writeRecord(writer, slice!, 0, 3, 7, 0, 0)
@@ -69,7 +69,7 @@ test('a changed history record yields no message that differs from the original'
           JSON.stringify({ ...slice!.run.entryAt(k), body: new Uint8Array(slice!.run.bodyAt(k)) }),
         )
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
   t.is(new Window(7, 0, writer.written).records(0, 3).length, 1)
   t.deepEqual(new Window(8, 0, writer.written).records(0, 3), [], 'the bytes of another segment')
 })
@@ -96,7 +96,7 @@ test('a lone message is stored without the fixed text of its envelope', (t) => {
   t.is(stored(Buffer.alloc(body.length, 'x')).bytes - stored(body).bytes, 108)
 })
 
-test('any lone message is read back unchanged, and counts no less than its body towards a policy', (t) => {
+test('any lone message is read back unchanged, and counts no less than its body towards a policy', async (t) => {
   const pieces = fc.oneof(
     fc.constantFrom(...fromMqtt('').split(/(?=[,{])/)),
     fc.string({ maxLength: 300, size: 'max' }),
@@ -111,17 +111,17 @@ test('any lone message is read back unchanged, and counts no less than its body 
     t.like(result, { isIntact: true, body })
     t.true(result.bytes + maxShrinkage >= body.length)
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })
 
-test('any bytes can be unpacked, without reading beyond them', (t) => {
+test('any bytes can be unpacked, without reading beyond them', async (t) => {
   const property = fc.property(fc.uint8Array({ maxLength: 300, size: 'max' }), (bytes) => {
     t.deepEqual(unpack(Uint8Array.of(1, ...bytes, 1, 1), 1, 1 + bytes.length), unpack(bytes, 0, bytes.length))
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })
 
-test('a history index file gives the same postings as the index in memory, or is rejected', (t) => {
+test('a history index file gives the same postings as the index in memory, or is rejected', async (t) => {
   const index = new OpenIndex()
   const topics = ['', 'busy', ...range(0, 30).map((k) => `t/${k}`)]
   for (const k of range(0, 400)) {
@@ -148,11 +148,11 @@ test('a history index file gives the same postings as the index in memory, or is
     if (found !== undefined) t.deepEqual(edge(found), edge(expected))
     t.is(unlessMalformed(() => [...open(bytes).all()]) !== undefined, Buffer.compare(bytes, original) === 0)
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
   t.deepEqual([...open(original).pages], index.pages)
 })
 
-test("a commit of the history's manifest is read back unchanged, and no other bytes crash its decoder", (t) => {
+test("a commit of the history's manifest is read back unchanged, and no other bytes crash its decoder", async (t) => {
   const numbers = fc.array(fc.maxSafeNat(), { minLength: 1 })
   const commits = fc.record({
     segments: fc.array(
@@ -168,5 +168,5 @@ test("a commit of the history's manifest is read back unchanged, and no other by
     t.deepEqual(decodeCommit(new ByteReader(written)), commit)
     unlessMalformed(() => decodeCommit(new ByteReader(edited(written, changes))))
   })
-  fc.assert(property, options)
+  await fc.assert(property, options)
 })

@@ -3,7 +3,7 @@
  * lose messages must still get a gap notice.
  */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { filterCovers, filterMatches, type SessionRule } from '@jwp/protocol'
 import { MemoryFiles } from '@jwp/server/core/internal'
 import { StoredHistory } from '#dist/core/broker/history/storage/stored-history.js'
@@ -108,7 +108,7 @@ for (const [access, verdict, filter] of [
     t.true(backlogOf('greedy').hasGap)
   })
 
-test("when the topics that have lost messages are filtered by a user's ACLs, no topic that the user may read is omitted", (t) => {
+test("when the topics that have lost messages are filtered by a user's ACLs, no topic that the user may read is omitted", async (t) => {
   const level = fc.constantFrom('a', 'ab', 'b', '', 'c'.repeat(40), '$x')
   const topic = fc.array(level, { minLength: 1, maxLength: 4 }).map((levels) => levels.join('/'))
   const filter = fc
@@ -117,7 +117,7 @@ test("when the topics that have lost messages are filtered by a user's ACLs, no 
   const filters = fc.array(filter, { maxLength: 3 })
   const names = fc.array(topic.filter(Boolean), { minLength: 1, maxLength: 3 })
   let readable = 0
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.option(filters, { nil: undefined }), filters, (topics, allowed, denied) => {
       const lost = new LostTopics()
       const sorted = topics.toSorted()

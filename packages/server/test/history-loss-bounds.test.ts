@@ -1,6 +1,6 @@
 /** A loss is reported as a gap only for the index range that held the lost messages. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { coarsened, type Interval } from '#dist/core/broker/history/values/intervals.js'
 import { TopicRows } from '#dist/core/broker/history/storage/topic-rows.js'
 import { connectPacket, HistoryCore, numbersOf, range } from './support/history-core.js'
@@ -56,11 +56,11 @@ test('a message loss that an older release stored without a start index is assum
   t.deepEqual(rows.all.get('a')!.removedIn, [[0, 70]])
 })
 
-test('merging index intervals down to a maximum count still covers every index of the original intervals', (t) => {
+test('merging index intervals down to a maximum count still covers every index of the original intervals', async (t) => {
   const interval = fc
     .tuple(fc.nat(100), fc.integer({ min: 1, max: 5 }))
     .map(([from, length]): Interval => [from, from + length])
-  t.notThrows(() =>
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(
         fc.array(interval),

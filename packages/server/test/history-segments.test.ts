@@ -1,6 +1,6 @@
 /** The history's store against a plain list of messages: through restarts, crashes at every change, and damage. */
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asEpoch, Random } from '@jwp/protocol'
 import { MemoryFiles, UnusableManifest, type FileChange, type FileWrite } from '@jwp/server/core/internal'
 import { readStretches, seriesByTime } from '#dist/core/broker/history/segments/lookups.js'
@@ -126,7 +126,7 @@ function run(
 }
 
 test('the history store keeps exactly the messages that were added and not removed, and erases the others', async (t) => {
-  const property = fc.asyncProperty(steps, async (all) => {
+  const property = fc.property(steps, async (all) => {
     const { files, store, model, removed } = run(t, all)
     t.deepEqual(shown(store.exported()), shown(listOf(model)))
     store.store.eraseSoon()
@@ -142,7 +142,7 @@ test('the history store keeps exactly the messages that were added and not remov
   await fc.assert(property, { seed, numRuns: runs(8), endOnFailure: true })
 })
 
-test('a crash at any change of a history write leaves all of the write or none of it', (t) => {
+test('a crash at any change of a history write leaves all of the write or none of it', async (t) => {
   const halfOf = (change: FileChange): FileChange[] =>
     change.does === 'write'
       ? [{ ...change, bytes: change.bytes.subarray(0, change.bytes.length >> 1) }]
@@ -168,13 +168,13 @@ test('a crash at any change of a history write leaves all of the write or none o
       t.deepEqual([again.segments.damage, store.segments.warnings, again.segments.warnings], [[], [], []])
     })
   }
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => void run(t, all, crashEverywhere)),
     { seed, numRuns: runs(2), endOnFailure: true },
   )
 })
 
-test('a damaged history file costs only the messages that were hit, and these are reported', (t) => {
+test('a damaged history file costs only the messages that were hit, and these are reported', async (t) => {
   const harm = fc.record({
     file: fc.nat(),
     at: fc.nat(),
@@ -204,7 +204,7 @@ test('a damaged history file costs only the messages that were hit, and these ar
     files.write(store.begin())
     check(t, new StoreUnderTest(files), model)
   })
-  fc.assert(property, { seed, numRuns: runs(20), endOnFailure: true })
+  await fc.assert(property, { seed, numRuns: runs(20), endOnFailure: true })
 })
 
 async function filled(count: number, topicOf: (index: number) => string, segmentBytes = 50_000) {

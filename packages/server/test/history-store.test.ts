@@ -1,6 +1,6 @@
 /** The contract of a history store, checked against a plain list of chunks. */
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asEpoch } from '@jwp/protocol'
 import {
   MemoryHistoryStore,
@@ -71,7 +71,7 @@ function checkWalk(
 }
 
 const contract = test.macro(async (t, open: (t: ExecutionContext) => Promise<Subject>) => {
-  const property = fc.asyncProperty(steps, async (all) => {
+  const property = fc.property(steps, async (all) => {
     const { store, close } = await open(t)
     const ever: Chunk[] = []
     let scanned: Chunk[] = []

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun, type LogEntry } from '@jwp/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { KeptRuns } from '#dist/core/replication/log/kept-runs.js'
 import { runOf } from './support/random-runs.js'
 
@@ -28,8 +28,8 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ do: fc.constant('compact' as const), share }) },
 )
 
-test('KeptRuns matches a plain array of log entries after any appends, truncations, drops and compactions', (t) => {
-  fc.assert(
+test('KeptRuns matches a plain array of log entries after any appends, truncations, drops and compactions', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(50), (steps, base) => {
       const kept = new KeptRuns(base)
       /** The entries from `dropped + 1` on. */
@@ -67,9 +67,9 @@ test('KeptRuns matches a plain array of log entries after any appends, truncatio
   )
 })
 
-test('KeptRuns returns any index range within a group of entries (run), in any order of requests', (t) => {
+test('KeptRuns returns any index range within a group of entries (run), in any order of requests', async (t) => {
   const parts = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(parts, share, fc.array(fc.tuple(share, share), { maxLength: 40 }), (counts, drop, asked) => {
       const kept = new KeptRuns(0)
       for (const [mark, count] of counts.entries()) kept.append(logRun(kept.last + 1, count, mark))

@@ -1,6 +1,6 @@
 /** The Bloom filter by which history reads skip topics. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { filterMatches } from '@jwp/protocol'
 import { TopicBloomFilter, bloomKeysOf } from '#dist/core/broker/common/topic-bloom-filter.js'
 
@@ -10,12 +10,12 @@ const sketchOf = (topics: readonly string[]): TopicBloomFilter =>
     topics.length,
   )
 
-test('the topic Bloom filter never rules out a topic filter that matches', (t) => {
+test('the topic Bloom filter never rules out a topic filter that matches', async (t) => {
   const names = (...levels: string[]) =>
     fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 }).map((each) => each.join('/'))
   const filters = fc.tuple(names('a', 'é', '', '+'), fc.constantFrom('', '/#')).map((parts) => parts.join(''))
   let matches = 0
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(names('a', 'é', ''), { maxLength: 3 }),
       fc.oneof(filters, fc.constant('#')),

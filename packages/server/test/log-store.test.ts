@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { asEpoch, asPublisherId, bytesOf, countOf, entriesIn, EntryRun, LogRun } from '@jwp/protocol'
 import { MemoryLogStore, type LogStore, type StoreChange } from '@jwp/server/core'
 import { ChangeWriter } from '#dist/shell/disk/tables/change-writer.js'
@@ -47,7 +47,7 @@ function appended(number: number, from: number, count: number): StoreChange {
 
 for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as const]) {
   test(`the ${name} log store returns exactly the log that results from the changes written to it`, async (t) => {
-    for (const [seed, all] of fc.sample(turns, { numRuns: 15, seed: 27 }).entries()) {
+    for (const [seed, all] of (await fc.sample(turns, { numRuns: 15, seed: 27 })).entries()) {
       const subject = await open(t)
       const { store } = subject
       const { changes, states } = changesOf(all)

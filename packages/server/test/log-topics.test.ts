@@ -1,7 +1,7 @@
 /** Checks the log's topic index against a plain list of entries, and each topic's cached subscribers. */
 import { asClientId, filterMatches, type LogEntry, type LogRun } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bloomKeysOf, type TopicBloomFilter } from '#dist/core/broker/common/topic-bloom-filter.js'
 import { LogTopics } from '#dist/core/broker/history/storage/log-topics.js'
 import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
@@ -25,10 +25,10 @@ const sketched = (filter: string) => ({
   mayMatch: (sketch: TopicBloomFilter) => sketch.mayMatch(bloomKeysOf(filter)),
 })
 
-test("the topic index finds a subscriber's next matching message or the next ACL change, also after compactions and truncations", (t) => {
+test("the topic index finds a subscriber's next matching message or the next ACL change, also after compactions and truncations", async (t) => {
   const share = fc.double({ min: 0, max: 1, noNaN: true })
   const query = fc.tuple(share, share, fc.nat(3_000))
-  fc.assert(
+  await fc.assert(
     fc.property(share, share, fc.array(query, { minLength: 30 }), (cut, drop, queries) => {
       const [logTopics, entries] = [new LogTopics(partial({})), ['']]
       fill(logTopics, entries, 3_000, 1)
@@ -58,9 +58,9 @@ test("the topic index finds a subscriber's next matching message or the next ACL
   )
 })
 
-test("the topic index counts back over a topic's messages, also after compactions and truncations", (t) => {
+test("the topic index counts back over a topic's messages, also after compactions and truncations", async (t) => {
   const share = fc.double({ min: 0, max: 1, noNaN: true })
-  fc.assert(
+  await fc.assert(
     fc.property(share, share, share, (cut, drop, stored) => {
       const [logTopics, entries] = [new LogTopics(partial({})), ['']]
       fill(logTopics, entries, 9_000, 1)
@@ -94,14 +94,14 @@ test('skipping unmatched messages inspects only a few pages of the topic index',
   t.true(looked < 10_000, String(looked))
 })
 
-test("a topic's cached subscribers equal a fresh lookup after any change", (t) => {
+test("a topic's cached subscribers equal a fresh lookup after any change", async (t) => {
   const topics = ['a', 'a/b', 'a/c', 'b']
   const step = fc.record({
     does: fc.constantFrom('add', 'add', 'remove', 'forget', 'drop', 'shorten'),
     client: fc.constantFrom(...[1, 2, 3].map(asClientId)),
     filter: fc.constantFrom(...topics, 'a/+', 'a/#', '#', '+/b'),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const logTopics = new LogTopics(partial({}))
       const readers = new TopicReaders(undefined, logTopics.matchOf)

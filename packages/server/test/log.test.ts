@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asEpoch, asPublisherId, countOf, entriesIn, LogRun, noPublisher, type LogEntry } from '@jwp/protocol'
 import { joinedInLog } from '@jwp/protocol/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Log, LogGap } from '#dist/core/replication/log/log.js'
 
 const platform = { decodeUtf8: (text: Uint8Array): string => new TextDecoder().decode(text) }
@@ -111,7 +111,7 @@ test('a truncation never goes below the oldest entry that the log still holds', 
   t.deepEqual(log.lineage, [[asEpoch('1.a'), 3]])
 })
 
-test('after any appends, truncations and drops, the log agrees with a plain list', (t) => {
+test('after any appends, truncations and drops, the log agrees with a plain list', async (t) => {
   const step = fc.oneof(
     fc.record({
       do: fc.constant('append' as const),
@@ -121,7 +121,7 @@ test('after any appends, truncations and drops, the log agrees with a plain list
     fc.record({ do: fc.constant('cut' as const), share: fc.double({ min: 0, max: 1, noNaN: true }) }),
     fc.record({ do: fc.constant('drop' as const), share: fc.double({ min: 0, max: 1, noNaN: true }) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const log = new Log(platform)
       const list: LogEntry[] = []
@@ -154,8 +154,8 @@ test('after any appends, truncations and drops, the log agrees with a plain list
   )
 })
 
-test("a log's message counts stay exact across compactions, truncations and restarts from a snapshot", (t) => {
-  fc.assert(
+test("a log's message counts stay exact across compactions, truncations and restarts from a snapshot", async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(fc.boolean(), { minLength: 1, maxLength: 60 }),
       fc.nat(60),

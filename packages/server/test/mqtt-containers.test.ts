@@ -1,14 +1,14 @@
 /** The small containers of an MQTT connection against an array and a `Map`. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Fifo } from '#dist/core/protocols/mqtt/fifo.js'
 import { LazyMap } from '#dist/core/protocols/mqtt/lazy-map.js'
 
-test('a queue behaves like an array', (t) => {
+test('a queue behaves like an array', async (t) => {
   const steps = fc.array(
     fc.tuple(fc.constantFrom('push', 'shift', 'retain'), fc.constantFrom(1, 1, 2, 1_500)),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const fifo = new Fifo<number>()
       let [list, next] = [[] as number[], 0]
@@ -25,8 +25,8 @@ test('a queue behaves like an array', (t) => {
   )
 })
 
-test('a lazy map behaves like a map', (t) => {
-  fc.assert(
+test('a lazy map behaves like a map', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.nat(2)), { size: 'medium' }), (steps) => {
       const [lazy, map] = [new LazyMap<number, number>(), new Map<number, number>()]
       for (const [value, [sets, key]] of steps.entries()) {

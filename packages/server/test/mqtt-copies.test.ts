@@ -1,6 +1,6 @@
 /** Overlapping subscriptions get one copy of a message per Subscription Identifier. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { mqtt } from '@jwp/server/core'
 import { connectPacket, range, type HistoryCore } from './support/history-core.js'
 import {
@@ -119,7 +119,7 @@ class Receiver {
   }
 }
 
-test('through any reconnections and crashes, each QoS 2 copy arrives exactly once and each QoS 1 copy at least once', (t) => {
+test('through any reconnections and crashes, each QoS 2 copy arrives exactly once and each QoS 1 copy at least once', async (t) => {
   const action = fc.constantFrom(
     'publish',
     'read',
@@ -131,7 +131,7 @@ test('through any reconnections and crashes, each QoS 2 copy arrives exactly onc
     'close',
     'crash',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(0, 1, 2, 2), { minLength: 3, maxLength: 3 }),
       fc.constantFrom(1, 2, 5, 100),

@@ -1,7 +1,7 @@
 /** Which usernames may be registered, and the errors for invalid ones. */
 import { utf8Length } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { whyNoName, whyNoSecret } from '#dist/core/broker/accounts/name-rules.js'
 
 for (const name of [
@@ -67,8 +67,8 @@ for (const [name, why] of [
   })
 }
 
-test('every accepted name is in canonical form', (t) => {
-  fc.assert(
+test('every accepted name is in canonical form', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', minLength: 1 }), (name) => {
       if (whyNoName(name) !== undefined) return
       for (const form of ['NFC', 'NFKC'] as const) t.is(name.normalize(form), name)
@@ -78,8 +78,8 @@ test('every accepted name is in canonical form', (t) => {
   )
 })
 
-test("a name's length is counted in UTF-8 bytes", (t) => {
-  fc.assert(
+test("a name's length is counted in UTF-8 bytes", async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => utf8Length(text) === Buffer.byteLength(text)),
     { numRuns: 1_000 },
   )

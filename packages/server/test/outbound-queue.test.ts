@@ -5,7 +5,7 @@
 import test from 'ava'
 import { asPublisherId, EntryRun, pendingIn, type PendingEntry, type PublisherId } from '@jwp/protocol'
 import { uniformRuns } from '@jwp/protocol/internal'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
 import { QueueJournal } from '#dist/core/replication/log/queue-journal.js'
 import { namesIn, pending, pendingRun } from './support/component-fixture.js'
@@ -155,8 +155,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('journal' as const) }) },
 )
 
-test('the outbound queue matches a plain map after any publishes, additions, removals and journal writes', (t) => {
-  fc.assert(
+test('the outbound queue matches a plain map after any publishes, additions, removals and journal writes', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
       const queue = new OutboundQueue()
       queue.journal = new QueueJournal()

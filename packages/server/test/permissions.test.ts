@@ -1,6 +1,6 @@
 /** The table of rules: truncated with the log, restored from a snapshot, and read at a slow reader's position. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   accessKeyOf,
   asEpoch,
@@ -119,7 +119,7 @@ test('a malformed ACL change in the log is ignored', (t) => {
   t.false(permissions.mayForbidReading)
 })
 
-test('incrementally updated ACL rules give the same verdicts as rules rebuilt from scratch, at every log index', (t) => {
+test('incrementally updated ACL rules give the same verdicts as rules rebuilt from scratch, at every log index', async (t) => {
   const filters = ['a', 'a/#', '+', '#', '{user}', '$sys/events']
   const changes = fc.record({
     who: fc.constantFrom('everyone', 'users', 'user:a', 'user:b'),
@@ -163,5 +163,5 @@ test('incrementally updated ACL rules give the same verdicts as rules rebuilt fr
       t.is(permissions.resetCount, permissions.resets.length)
     },
   )
-  fc.assert(property, { numRuns: 12 })
+  await fc.assert(property, { numRuns: 12 })
 })

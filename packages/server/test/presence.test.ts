@@ -3,7 +3,7 @@
  * leave no trace in it.
  */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   asEpoch,
   asPublisherId,
@@ -126,8 +126,8 @@ function derived(presence: Presence): unknown {
   return { online, count: presence.onlineCount, at, homes: [...presence.ownerServers()].sort() }
 }
 
-test('after a truncation and further entries, the presence table equals one built from the final log', (t) => {
-  fc.assert(
+test('after a truncation and further entries, the presence table equals one built from the final log', async (t) => {
+  await fc.assert(
     fc.property(entries, entries, fc.nat(30), fc.nat(30), (first, second, keep, settled) => {
       const end = Math.min(keep, first.length)
       const presence = applyAll(fresh(), first)
@@ -141,8 +141,8 @@ test('after a truncation and further entries, the presence table equals one buil
   )
 })
 
-test('the presence table can be read as of any index that is still in the log', (t) => {
-  fc.assert(
+test('the presence table can be read as of any index that is still in the log', async (t) => {
+  await fc.assert(
     fc.property(entries, fc.nat(30), (log, at) => {
       const settled = Math.min(at, log.length)
       const presence = applyAll(fresh(), log)
@@ -153,8 +153,8 @@ test('the presence table can be read as of any index that is still in the log', 
   )
 })
 
-test('a table restored from a snapshot behaves like one built from the log', (t) => {
-  fc.assert(
+test('a table restored from a snapshot behaves like one built from the log', async (t) => {
+  await fc.assert(
     fc.property(entries, entries, (before, after) => {
       const presence = applyAll(fresh(), after)
       const table = applyAll(fresh(), before).tableAt(before.length)
@@ -167,8 +167,8 @@ test('a table restored from a snapshot behaves like one built from the log', (t)
   )
 })
 
-test('writing only the changed rows to disk reproduces the presence table', (t) => {
-  fc.assert(
+test('writing only the changed rows to disk reproduces the presence table', async (t) => {
+  await fc.assert(
     fc.property(entries, fc.array(fc.nat(30)), (log, steps) => {
       const presence = applyAll(fresh(), log)
       const users = new Map<string, unknown>()
@@ -192,8 +192,8 @@ test('writing only the changed rows to disk reproduces the presence table', (t) 
   )
 })
 
-test('join and leave events carry their index, and suffice to tell which users are online', (t) => {
-  fc.assert(
+test('join and leave events carry their index, and suffice to tell which users are online', async (t) => {
+  await fc.assert(
     fc.property(entries, (log) => {
       const presence = applyAll(fresh(), log)
       const online = new Set<string>()
@@ -326,10 +326,10 @@ test("a device's first durable subscription gets messages from its own start ind
   t.is(cursorAfter(durable('b', 3), gone, durable('a', 1)), 3, 'other filters may have had their messages')
 })
 
-test('the incrementally updated index of users with undelivered messages matches a full scan of the presence table', (t) => {
+test('the incrementally updated index of users with undelivered messages matches a full scan of the presence table', async (t) => {
   const step = fc.record({ log: entries, keep: fc.nat(90), upTo: fc.nat(60) })
   const policies = fc.constantFrom(...offlinePolicies)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 6 }), policies, (steps, policy) => {
       const presence = fresh()
       const users = new PendingUsers(presence, policy)

@@ -10,7 +10,7 @@ import {
   type NumberRange,
   type PendingEntry,
 } from '@jwp/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { QueueBlocks } from '#dist/shell/disk/tables/queue-blocks.js'
 import { decodeBlock, decodeRecord } from '#dist/shell/disk/records/record.js'
 import { diskBlockLimits, type Tables } from '#dist/shell/disk/tables/tables.js'
@@ -127,8 +127,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constantFrom('reopen' as const) }) },
 )
 
-test('after any transactions and restarts, the blocks match a plain queue and none is empty', (t) => {
-  fc.assert(
+test('after any transactions and restarts, the blocks match a plain queue and none is empty', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const disk = new Disk()
       let blocks = new QueueBlocks(disk.tables)

@@ -1,7 +1,7 @@
 /** The queue journal records only the net change of a turn. */
 import test from 'ava'
 import { asPublisherId, pendingIn, pendingRuns, type NumberRange } from '@jwp/protocol'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { QueueJournal } from '#dist/core/replication/log/queue-journal.js'
 import { namesIn } from './support/component-fixture.js'
 import { keyOf, runOf, span } from './support/random-runs.js'
@@ -39,9 +39,9 @@ test("the outbound queue's journal records no change for entries that are remove
   t.deepEqual(journal.take(), {})
 })
 
-test("applying the journal's net changes to a copy reproduces the queue", (t) => {
+test("applying the journal's net changes to a copy reproduces the queue", async (t) => {
   const step = fc.record({ what: fc.constantFrom('add', 'remove', 'take'), span })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
       const journal = new QueueJournal()
       /** The keys of the entries in memory and on disk. */

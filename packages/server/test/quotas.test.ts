@@ -1,6 +1,6 @@
 /** The rule that all quotas share, and each quota at a server with small limits. */
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { connect, type IClientOptions } from 'mqtt'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -36,9 +36,9 @@ test('a single user can fill 15/16 of a quota, and the next user most of the res
   t.is(warnings.length, 1)
 })
 
-test('after any allocations and releases, the total stays within the quota and the largest user leaves a reserve', (t) => {
+test('after any allocations and releases, the total stays within the quota and the largest user leaves a reserve', async (t) => {
   const step = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: -300, max: 600 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const { quota, usage } = quotaOf(1_000)
       for (const [user, amount] of steps) {

@@ -11,7 +11,7 @@ import {
   type RetainMark,
 } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Purges } from '#dist/core/broker/retention/purges.js'
 import { RetainedClears } from '#dist/core/broker/retention/retained-clears.js'
 import { RetainedMerge } from '#dist/core/broker/retention/retained-merge.js'
@@ -79,8 +79,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ moveOn: fc.constant(true) }) },
 )
 
-test("after any sequence of log changes, the table holds each topic's last retained message, in log order", (t) => {
-  fc.assert(
+test("after any sequence of log changes, the table holds each topic's last retained message, in log order", async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let retained = newTable()
       let log: Published[] = []

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asEpoch, asPublisherId, LogRun } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { finish } from '#dist/core/base/turn-budget.js'
 import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
 import { Purges } from '#dist/core/broker/retention/purges.js'
@@ -65,9 +65,9 @@ const sessionsView = (table: PersistentSessions) => ({
   usage: usageOf(table),
 })
 
-test('staged MQTT sessions replace the table with its indexes, and keep the claims that are still in flight', (t) => {
+test('staged MQTT sessions replace the table with its indexes, and keep the claims that are still in flight', async (t) => {
   t.true(sessionsWith(['a']).hasShare('$share/a/jobs'))
-  fc.assert(
+  await fc.assert(
     fc.property(names, names, (ours, theirs) => {
       const [table, source] = [sessionsWith(ours), sessionsWith(theirs)]
       for (const each of [table, source]) each.usage.count.claim('e/h', 'user-e', 1, Infinity)
@@ -116,8 +116,8 @@ function retainedWith(keys: string[]) {
   return { table, view }
 }
 
-test('staged retained messages replace the table with its index, its usage and the room members', (t) => {
-  fc.assert(
+test('staged retained messages replace the table with its index, its usage and the room members', async (t) => {
+  await fc.assert(
     fc.property(names, names, (ours, theirs) => {
       const [{ table, view }, source] = [retainedWith(ours), retainedWith(theirs)]
       const [before, staged] = [view(), table.stage()]

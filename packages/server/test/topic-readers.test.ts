@@ -1,7 +1,7 @@
 /** Checks a topic's subscribers against a plain list of filters, and the grouping of a turn's deliveries. */
 import { asClientId, filterMatches, type ClientId } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { MessageBatch } from '#dist/core/broker/common/stream-event.js'
 import { EventBuffer } from '#dist/core/broker/delivery/event-buffer.js'
 import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
@@ -32,8 +32,8 @@ const step = fc.record({
   some: fc.uniqueArray(fc.constantFrom(...filters, ...long), { minLength: 1, maxLength: 3 }),
 })
 
-test("after any subscription changes, a topic's readers are those whose filters match it", (t) => {
-  fc.assert(
+test("after any subscription changes, a topic's readers are those whose filters match it", async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const readers = new TopicReaders()
       const plain = new Map(clients.map((client) => [client, new Set<string>()]))
@@ -66,8 +66,8 @@ test("after any subscription changes, a topic's readers are those whose filters 
 /** A message's audience: all clients (undefined), or the indexes of some subscriber sets. */
 const item = fc.option(fc.uniqueArray(fc.nat(3), { minLength: 1, maxLength: 3 }), { nil: undefined })
 
-test('each client gets its messages once and in order, and clients with the same messages share one batch', (t) => {
-  fc.assert(
+test('each client gets its messages once and in order, and clients with the same messages share one batch', async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(item, { maxLength: 12 }),
       fc.array(fc.uniqueArray(fc.constantFrom(...clients)), { minLength: 4, maxLength: 4 }),

@@ -1,7 +1,7 @@
 /** The topic tree against a plain map. */
 import { filterMatches, filtersOverlap } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { TopicTree } from '#dist/core/broker/common/topic-tree.js'
 
 const namesOf = (...levels: string[]) =>
@@ -31,8 +31,8 @@ function filled(changes: readonly (string | number)[]) {
 }
 const changesOf = (name: fc.Arbitrary<string>) => fc.array(fc.oneof(name, name, fc.nat(8)), { maxLength: 30 })
 
-test('a tree of topics finds those that a filter matches, after any changes', (t) => {
-  fc.assert(
+test('a tree of topics finds those that a filter matches, after any changes', async (t) => {
+  await fc.assert(
     fc.property(changesOf(topic), filter, (changes, asked) => {
       const { tree, names } = filled(changes)
       t.deepEqual(
@@ -45,8 +45,8 @@ test('a tree of topics finds those that a filter matches, after any changes', (t
   )
 })
 
-test('a tree of filters finds those that match a topic, after any changes', (t) => {
-  fc.assert(
+test('a tree of filters finds those that match a topic, after any changes', async (t) => {
+  await fc.assert(
     fc.property(changesOf(filter), topic, (changes, asked) => {
       const { tree, names } = filled(changes)
       t.deepEqual(
@@ -58,8 +58,8 @@ test('a tree of filters finds those that match a topic, after any changes', (t) 
   )
 })
 
-test('a tree of filters finds those that overlap a filter, after any changes', (t) => {
-  fc.assert(
+test('a tree of filters finds those that overlap a filter, after any changes', async (t) => {
+  await fc.assert(
     fc.property(changesOf(filter), filter, (changes, asked) => {
       const { tree, names } = filled(changes)
       t.deepEqual(

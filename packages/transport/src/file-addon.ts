@@ -1,5 +1,6 @@
 /** Loads `fs-native-extensions`, which provides the file locks and sparse files that Node lacks. */
 import { createRequire } from 'node:module'
+import { dirname } from 'node:path'
 
 interface FileAddon {
   /** Takes an exclusive lock that belongs to the open file, not to the process. False: another open file has it. */
@@ -44,7 +45,9 @@ export function loadFileAddon(): FileAddon {
  * volume.
  */
 function selectLinuxBinary(require: NodeJS.Require): void {
-  const binary = require.resolve(`${name}/prebuilds/${host}/${name}.node`)
+  // The package exports neither file.
+  const folder = dirname(require.resolve(name))
+  const binary = require.resolve(`${folder}/prebuilds/${host}/${name}.node`)
   require(binary)
-  require.cache[require.resolve(`${name}/binding.js`)] ??= require.cache[binary]
+  require.cache[require.resolve(`${folder}/binding.js`)] ??= require.cache[binary]
 }

@@ -14,7 +14,7 @@ import {
   type SharedPortOptions,
 } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { identityFrom, TestAuthority } from './support/certificates.js'
 import { proxyHeaderV2 } from './support/proxy-headers.js'
 import { RawClient } from './support/raw-client.js'
@@ -49,7 +49,7 @@ test('a client gets the address in the PROXY header, however the bytes are chunk
   await single.write(...[...all].map((byte) => Buffer.from([byte])))
   t.deepEqual(await single.lineCount(1), [{ echo: 'hello' }])
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(header, proxyHeaderV2()), fc.nat(60), async (words, cut) => {
+    fc.property(fc.constantFrom(header, proxyHeaderV2()), fc.nat(60), async (words, cut) => {
       const bytes = Buffer.concat([Buffer.from(words), Buffer.from('"hello"\n')])
       const client = new RawClient(t, port)
       await client.write(bytes.subarray(0, cut), bytes.subarray(cut))

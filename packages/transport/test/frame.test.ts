@@ -9,7 +9,7 @@ import {
   type ServerMessage,
 } from '@jwp/protocol'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pack } from 'msgpackr'
 import { packFrame as packIntoBuffers, packets, unpackFrame } from '#dist/frame.js'
 import { FrameSplitter } from '#dist/frame-splitter.js'
@@ -44,8 +44,8 @@ const asReceived = (all: readonly unknown[]): unknown[] =>
 const plain = (all: readonly unknown[] | undefined): unknown[] | undefined =>
   all?.map((message) => (message instanceof Uint8Array ? [...message] : message))
 
-test('any messages survive packing and unpacking a frame', (t) => {
-  fc.assert(
+test('any messages survive packing and unpacking a frame', async (t) => {
+  await fc.assert(
     fc.property(messages, (all) => {
       t.deepEqual(plain(unpackFrame(contentOf(packFrame(all)))), asReceived(all))
     }),
@@ -53,9 +53,9 @@ test('any messages survive packing and unpacking a frame', (t) => {
   )
 })
 
-test('each frame is returned once and in order, however the input is chunked', (t) => {
-  const cuts = fc.infiniteStream(fc.integer({ min: 1, max: 400 }))
-  fc.assert(
+test('each frame is returned once and in order, however the input is chunked', async (t) => {
+  const cuts = fc.iterator(fc.integer({ min: 1, max: 400 }), { minLength: Infinity })
+  await fc.assert(
     fc.property(fc.array(messages, { maxLength: 6 }), cuts, (frames, sizes) => {
       const stream = Buffer.concat(frames.map((frame) => packFrame(frame)))
       const splitter = new FrameSplitter(limit)
@@ -182,7 +182,7 @@ function readOrRefuse(content: Uint8Array): unknown {
   }
 }
 
-test('a corrupted frame is either rejected cleanly or still holds valid messages', (t) => {
+test('a corrupted frame is either rejected cleanly or still holds valid messages', async (t) => {
   const content = contentOf(
     packFrame([toWire(log), toWire({ type: 'LOST' }), toWire({ type: 'ACK', index: 1 })]),
   )
@@ -190,7 +190,7 @@ test('a corrupted frame is either rejected cleanly or still holds valid messages
   t.deepEqual(first?.type === 'LOG' && entriesIn(first.runs).map(({ n }) => n), [1, 2])
   let refused = 0
   const change = fc.tuple(fc.nat(content.length - 1), fc.nat(255))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), (changes) => {
       const spoilt = Uint8Array.from(content)
       for (const [at, byte] of changes) spoilt[at] = byte
@@ -201,8 +201,8 @@ test('a corrupted frame is either rejected cleanly or still holds valid messages
   t.true(refused > 1_000)
 })
 
-test('arbitrary bytes, even after a valid frame prefix, are rejected cleanly or decoded', (t) => {
-  fc.assert(
+test('arbitrary bytes, even after a valid frame prefix, are rejected cleanly or decoded', async (t) => {
+  await fc.assert(
     fc.property(fc.boolean(), fc.uint8Array({ maxLength: 200 }), (isWellBegun, bytes) => {
       readOrRefuse(Uint8Array.from([...(isWellBegun ? [...opening, 0x91] : []), ...bytes]))
     }),

@@ -1,7 +1,7 @@
 /** Unauthenticated peers can do no lasting harm to a port, and none to its other links. */
 import { defaultLinkLimits, type Link, until } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { handshake, frame, json, message, packed } from './support/net-ipc-frames.js'
 import { RawClient } from './support/raw-client.js'
 import { ask, dial, echoLink, testPort } from './support/test-port.js'
@@ -188,18 +188,13 @@ test('arbitrary bytes after any protocol prefix do not affect other links', asyn
     Buffer.concat([handshake, message('a')]),
   )
   await fc.assert(
-    fc.asyncProperty(
-      beginning,
-      fc.uint8Array({ maxLength: 60 }),
-      fc.boolean(),
-      async (first, rest, resets) => {
-        const peer = new RawClient(t, port.port)
-        await peer.write(Buffer.concat([first, rest]))
-        if (resets) peer.socket.resetAndDestroy()
-        else peer.end()
-        await until(() => port.connectionCount === 1)
-      },
-    ),
+    fc.property(beginning, fc.uint8Array({ maxLength: 60 }), fc.boolean(), async (first, rest, resets) => {
+      const peer = new RawClient(t, port.port)
+      await peer.write(Buffer.concat([first, rest]))
+      if (resets) peer.socket.resetAndDestroy()
+      else peer.end()
+      await until(() => port.connectionCount === 1)
+    }),
     { numRuns: 100 },
   )
   t.is(await ask(honest, 'still here'), 'still here')

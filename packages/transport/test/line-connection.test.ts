@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import test, { type ExecutionContext } from 'ava'
 import { once } from 'node:events'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import { until } from '@jwp/transport'
@@ -397,7 +397,7 @@ test('batched lines are complete and in order, however the input is chunked', as
     ['{"command":"ACTIVITY_MESSAGE","activity":{"authenticated_user":"eve","€":2}}', '"€":2'],
   )
   const lines = fc.array(fc.oneof({ weight: 4, arbitrary: usual }, other), { maxLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(lines, fc.array(fc.nat({ max: 3_000 })), fc.constantFrom('\n', '\r\n'), (sent, cuts, end) => {
       got = []
       const bytes = Buffer.from(sent.map(([line]) => line + end).join(''))

@@ -1,6 +1,6 @@
 /** The guard accepts everything that JWP's packer writes, and nothing that makes the unpacker allocate excessively. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pack, unpack } from 'msgpackr'
 import { checkMessagePack, MalformedFrame, valueEnd } from '#dist/message-pack-guard.js'
 
@@ -19,8 +19,8 @@ const value = fc.letrec((tie) => ({
   ),
 })).value
 
-test('the guard accepts any value that the packer produces', (t) => {
-  fc.assert(
+test('the guard accepts any value that the packer produces', async (t) => {
+  await fc.assert(
     fc.property(value, (any) => {
       t.notThrows(() => {
         checkMessagePack(pack(any))
@@ -50,8 +50,8 @@ test('declared items must fit into the remaining bytes, counted across all nesti
   refused(0x01, 0x01)
 })
 
-test('arbitrary bytes that pass the guard never cause a RangeError in the unpacker', (t) => {
-  fc.assert(
+test('arbitrary bytes that pass the guard never cause a RangeError in the unpacker', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         checkMessagePack(bytes)
@@ -71,8 +71,8 @@ test('arbitrary bytes that pass the guard never cause a RangeError in the unpack
   t.pass()
 })
 
-test('valueEnd finds the end of a value inside a larger buffer', (t) => {
-  fc.assert(
+test('valueEnd finds the end of a value inside a larger buffer', async (t) => {
+  await fc.assert(
     fc.property(value, value, fc.nat(9), (first, second, from) => {
       const [one, two] = [pack(first), pack(second)]
       const bytes = Buffer.concat([Buffer.alloc(from, 0xc1), one, two])

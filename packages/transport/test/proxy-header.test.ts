@@ -1,7 +1,7 @@
 /** Parsing complete, partial and invalid PROXY protocol headers. */
 import { readProxyHeader } from '@jwp/transport'
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { extra, ipv4, ipv6, proxyHeaderV2 } from './support/proxy-headers.js'
 
 const line = (text: string) => Buffer.from(text, 'latin1')
@@ -62,7 +62,7 @@ for (const [what, header, info] of broken)
     t.regex(read.is === 'broken' ? read.info : read.is, info)
   })
 
-test('the PROXY header parser reaches a verdict on any input within 4096 bytes', (t) => {
+test('the PROXY header parser reaches a verdict on any input within 4096 bytes', async (t) => {
   const starts = [
     line('PROXY '),
     line('PROXY TCP4 '),
@@ -70,7 +70,7 @@ test('the PROXY header parser reaches a verdict on any input within 4096 bytes',
     proxyHeaderV2(),
     line(''),
   ]
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...starts), fc.uint8Array({ maxLength: 40 }), (start, bytes) => {
       const first = Buffer.concat([start, bytes, Buffer.alloc(4_096)])
       const read = readProxyHeader(first)

@@ -1,5 +1,6 @@
 /** Generates corrupted copies of a value, each with one nested part replaced. */
-import fc, { type Arbitrary } from 'fast-check'
+import type { Arbitrary } from 'fast-check'
+import * as fc from 'fast-check'
 
 type Path = readonly (string | number)[]
 

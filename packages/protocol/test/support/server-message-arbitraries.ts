@@ -21,7 +21,8 @@ import {
   type ServerMessageOf,
   type ServerMessageType,
 } from '@jwp/protocol'
-import fc, { type Arbitrary } from 'fast-check'
+import type { Arbitrary } from 'fast-check'
+import * as fc from 'fast-check'
 
 const count = fc.oneof(fc.nat(1_000), fc.maxSafeNat())
 const finite = fc.double({ noNaN: true, noDefaultInfinity: true })

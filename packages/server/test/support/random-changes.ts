@@ -25,7 +25,7 @@ import {
   type PresenceRow,
 } from '@jwp/protocol'
 import { applyChange, nothingStored, type StoreChange, type StoredState } from '@jwp/server/core'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** The random choices for one turn. `changeFrom` turns them into a change that is valid for the current state. */
 export interface Turn {

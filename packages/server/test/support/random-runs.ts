@@ -1,6 +1,7 @@
 /** Runs of a few publishers for model-based tests. Each body identifies the step that created it. */
 import { asPublisherId, EntryRun, type PendingEntry, type PublisherId } from '@jwp/protocol'
-import fc, { type Arbitrary } from 'fast-check'
+import type { Arbitrary } from 'fast-check'
+import * as fc from 'fast-check'
 
 export const publishers: readonly PublisherId[] = ['a', 'b'].map(asPublisherId)
 

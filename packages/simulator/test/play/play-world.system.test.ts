@@ -1,6 +1,6 @@
 /** The playground's interactive simulation. */
 import test from 'ava'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { nodePlatform } from '@jwp/simulator'
 import { PlayWorld, type Act, type Deed, type Picture } from '@jwp/simulator/play'
 
@@ -82,7 +82,7 @@ test('a playground run does not depend on its step size, or on when its actions 
   t.deepEqual(planned.lookCloser('c'), asked.lookCloser('c'))
 })
 
-test('no sequence of playground actions violates a guarantee', (t) => {
+test('no sequence of playground actions violates a guarantee', async (t) => {
   const servers = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g')
   const people = fc.constantFrom('ann', 'bob', 'cleo', 'dan', 'eve')
   const one = (does: Deed, name: fc.Arbitrary<string>) => name.map((to): [Deed, string[]] => [does, [to]])
@@ -95,7 +95,7 @@ test('no sequence of playground actions violates a guarantee', (t) => {
       .map(([does, from, to]): [Deed, string[]] => [does, [from, to]]),
   )
   const plans = fc.array(fc.tuple(fc.integer({ min: 0, max: 4_000 }), deed), { maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1_000 }), plans, (seed, drawn) => {
       const done = drawn.map(([atMs, [does, to]]): Done => [atMs, does, ...to]).sort(([a], [b]) => a - b)
       const broken = watch(worldWith(done, 20, seed), 9_000).find((picture) =>

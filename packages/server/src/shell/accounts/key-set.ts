@@ -1,5 +1,7 @@
 /** The public keys in a file or a JWKS response: PEM keys and certificates, a JWKS, or a single JWK. */
-import { createPublicKey, type JsonWebKey } from 'node:crypto'
+import { createPublicKey, type webcrypto } from 'node:crypto'
+
+type JsonWebKey = webcrypto.JsonWebKey & { readonly kid?: string }
 
 /** A non-empty list of public keys. */
 export type KeySet = readonly JsonWebKey[]

@@ -104,7 +104,7 @@ export class TokenReader {
       this.#finders.get(keys) ??
       keys.map((key): KeyFinder => {
         const find = this.#jose.createLocalJWKSet({ keys: [key] })
-        return key['kid'] === undefined ? (header) => find({ ...header, kid: undefined }) : find
+        return key.kid === undefined ? (header) => find({ ...header, kid: undefined }) : find
       })
     this.#finders.set(keys, finders)
     return finders

@@ -52,7 +52,7 @@ export class MachineWatch {
 
 function diskUnder(folder: string): MachineFacts['disk'] {
   try {
-    return spaceFrom(statfsSync(folder), folder)
+    return spaceFrom(statfsSync(folder))
   } catch {
     return undefined
   }

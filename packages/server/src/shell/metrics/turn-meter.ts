@@ -34,9 +34,7 @@ const nodeClocks: TurnClocks = {
   nowMs: () => performance.now(),
   idleMs: () => performance.nodeTiming.idleTime,
   cpuMs: () => {
-    // Before Node 22.19, only the sum of all threads is available.
-    const { user, system } =
-      (process as { threadCpuUsage?: () => NodeJS.CpuUsage }).threadCpuUsage?.() ?? process.cpuUsage()
+    const { user, system } = process.threadCpuUsage()
     return (user + system) / 1_000
   },
 }
