@@ -205,8 +205,7 @@ export class Servers {
     const reader = createInterface(socket.setNoDelay().on('error', () => undefined))
     const lines = reader[Symbol.asyncIterator]()
     const next = async (): Promise<unknown> =>
-      JSON.parse(((await lines.next().catch(() => undefined))?.value as string | undefined) ?? 'null') ??
-      undefined
+      JSON.parse((await lines.next().catch(() => undefined))?.value ?? 'null') ?? undefined
     const pid = (await next()) as number
     socket.once('close', () => this.#probes.delete(pid))
     this.#probes.set(pid, (request) => {
