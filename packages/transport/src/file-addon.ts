@@ -1,6 +1,5 @@
 /** Loads `fs-native-extensions`, which provides the file locks and sparse files that Node lacks. */
 import { createRequire } from 'node:module'
-import { dirname } from 'node:path'
 
 interface FileAddon {
   /** Takes an exclusive lock that belongs to the open file, not to the process. False: another open file has it. */
@@ -42,12 +41,10 @@ export function loadFileAddon(): FileAddon {
  * Makes `fs-native-extensions` use its glibc binary on every Linux, by putting it in the module cache in place of the
  * package's loader. On Alpine, that loader looks for a musl binary that is not shipped. The glibc binary works on musl
  * too, as `test/platforms` verifies. So processes on both take the same lock, and exclude each other on a shared
- * volume.
+ * volume. The package is held at 1.5.1, because its later binaries need `fcntl64`, which musl lacks.
  */
 function selectLinuxBinary(require: NodeJS.Require): void {
-  // The package exports neither file.
-  const folder = dirname(require.resolve(name))
-  const binary = require.resolve(`${folder}/prebuilds/${host}/${name}.node`)
+  const binary = require.resolve(`${name}/prebuilds/${host}/${name}.node`)
   require(binary)
-  require.cache[require.resolve(`${folder}/binding.js`)] ??= require.cache[binary]
+  require.cache[require.resolve(`${name}/binding.js`)] ??= require.cache[binary]
 }
