@@ -68,8 +68,9 @@ for (const release of ['fde71e2d', '806bf182'])
     )
     await writer.close()
     await until('the log has rolled over', async () => (await cluster.status('a'))!.log.first > last)
-    await until('the old messages have expired', async () => (await readable())['age-above']!.count === 0)
-    // The older releases reuse a boundary for a while. After a restart, it is up to date.
+    const aged = async () => (await chat.read('a', 'age-above/#', 1_000)).numbers
+    await until('the old messages have expired', async () => (await aged()).length === 0)
+    // The older releases reuse a boundary for a while, and may report a gap meanwhile. After a restart, it is up to date.
     await stop()
     await start(old)
     const before = await readable()
