@@ -1,9 +1,9 @@
 /**
- * A hardened use of net-ipc 2.2.2, for its handshake only. `frame.ts` reads and writes the frames afterwards. These
+ * A hardened use of net-ipc 2.3.0, for its handshake only. `frame.ts` reads and writes the frames afterwards. These
  * problems, found by measurement or in its source, are handled here:
- * - `_drainQueue` and `_requests` live on the prototype, shared by all connections, and hold a promise for
- *   every frame sent to a slow peer. So frames are written to the socket directly, and its other packets
- *   get no answer (PINGs would be echoed without limit).
+ * - `_drainQueue` holds a promise for every frame sent to a slow peer, and `_requests` lives on the prototype,
+ *   shared by all connections. So frames are written to the socket directly, and its other packets get no answer
+ *   (PINGs would be echoed without limit).
  * - It has no frame length limit, and raises the socket's buffer limit to any declared length. `_untag`
  *   reads that length, so the limit is enforced there, including for the handshake.
  * - It unpacks without validating (`message-pack-guard.ts`), and an unauthenticated peer could enable
