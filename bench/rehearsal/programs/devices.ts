@@ -3,6 +3,7 @@
  * versions, and publish at QoS 1 or 2. A few are busy, and one in ten of the others sleeps for minutes at a time.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import tls from 'node:tls'
 import { Random } from '@jwp/protocol'
 import { busyDevices, busyEveryMs, usesQosTwo } from '../population.js'
 import { every, follow, record, settings } from './harness.js'
@@ -11,6 +12,10 @@ import { MqttSession } from './mqtt-session.js'
 const connectingAtOnce = 20
 const stateEveryMs = (1_000 * settings.devices) / settings.rate
 const disconnect = Buffer.of(0xe0, 0)
+
+// By default, Node also computes a P-384 key share for each connection, which the servers do not use. A real device
+// would do that on its own processor. Here it delays the other devices and takes CPU time from the servers.
+tls.DEFAULT_ECDH_CURVE = 'X25519MLKEM768'
 
 class Device {
   readonly session: MqttSession
