@@ -29,6 +29,11 @@ export class LineClient {
     this.#socket.write(`${JSON.stringify(command)}\n`)
   }
 
+  /** Half-closes the connection, as `nc` does at the end of its input. */
+  end(): void {
+    this.#socket.end()
+  }
+
   /** The first line with this command that has not been taken yet. */
   take(command: string): Promise<Line> {
     return eventually(`${command} comes`, () => {

@@ -14,7 +14,7 @@ import type { Logouts } from './presence/logouts.js'
 
 interface ClientsNeeds extends Logins {
   readonly silence: Pick<SilentClients, 'heard' | 'opened' | 'progressed'>
-  readonly loginGate: Pick<LoginGate, 'holds' | 'isOpen' | 'wait'>
+  readonly loginGate: Pick<LoginGate, 'holdMessage' | 'holds' | 'holdsMessages' | 'isOpen' | 'wait'>
   readonly logouts: Pick<Logouts, 'begin' | 'socketClosed'>
   readonly roomMembers: Pick<RoomMembers, 'leaveAll' | 'request'>
   readonly pages: Pick<Pages, 'request'>
@@ -76,11 +76,11 @@ export class Clients {
    * one.
    */
   publishBatch(id: ClientId, lines: ActivityLines): boolean {
-    const { sessions, silence, decisions, publishing } = this.needs
+    const { sessions, silence, decisions, loginGate, publishing } = this.needs
     const client = sessions.get(id)
     if (client === undefined) return true
     silence.heard(client)
-    if (!this.needs.loginGate.isOpen) return false
+    if (!loginGate.isOpen || loginGate.holdsMessages) return false
     return decisions.of(client) === undefined && publishing.publishLines(client, lines)
   }
 
@@ -141,6 +141,8 @@ export class Clients {
           this.#run(client, command, () => command, command.type === 'login'),
         )
       }
+      if (command.type === 'publish' && loginGate.holdsMessages)
+        return loginGate.holdMessage(client, () => this.#run(client, command, () => command))
       if (command.type === 'subscribe' && !wasHeld && subscribing.isAsking(client, command))
         return catchingUp.hold(
           client,

@@ -8,7 +8,7 @@ import type { CommonParts } from './parts.js'
 
 type BarrierNeeds = Pick<
   CommonParts,
-  'children' | 'commit' | 'log' | 'options' | 'ownEntries' | 'role' | 'time'
+  'children' | 'commit' | 'liveness' | 'log' | 'options' | 'ownEntries' | 'role' | 'time'
 >
 /** The number of waiting requests at which abandoned ones are first removed. */
 const pruneEvery = 1_024
@@ -39,6 +39,9 @@ export class Barrier {
   #unsent: BarrierEntry | undefined
   #next: BarrierWaiter[] = []
   #pruneAt = pruneEvery
+  /** When the last long stall ended that this server has caught up after. */
+  #recoveredStallMs = -Infinity
+  #lastRecovery = { stallMs: -Infinity, askedMs: -Infinity }
 
   constructor(private readonly needs: BarrierNeeds) {}
 
@@ -63,6 +66,25 @@ export class Barrier {
     if (!isCutOff) (this.#unsent ?? this.#begin()).timed.push(waiter)
     else if (!this.#isInFlight()) this.#begin()
     return !isCutOff
+  }
+
+  /** Whether this server may have missed changes, such as a ban, during a long stall of its process. */
+  get isBehindAfterStall(): boolean {
+    return this.needs.liveness.longStallEndedMs > this.#recoveredStallMs
+  }
+
+  /** Makes `isBehindAfterStall` false once an entry has been applied. Call it for as long as input waits for that. */
+  catchUpAfterStall(): void {
+    if (!this.isBehindAfterStall) return
+    const { liveness, options, time } = this.needs
+    const stallMs = liveness.longStallEndedMs
+    const last = this.#lastRecovery
+    if (last.stallMs === stallMs && time.nowMs < last.askedMs + options.timing.decideWithinMs) return
+    this.#lastRecovery = { stallMs, askedMs: time.nowMs }
+    this.ask({
+      isAlive: () => liveness.longStallEndedMs === stallMs,
+      passed: () => void (this.#recoveredStallMs = stallMs),
+    })
   }
 
   /** Gives the waiter an entry of its own, so that it is called between this server's earlier and later messages. */

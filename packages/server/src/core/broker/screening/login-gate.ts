@@ -7,7 +7,7 @@ import type { Decision } from '../sessions/decisions.js'
 import type { PlacementParts } from '../placement/parts.js'
 
 export interface LoginGateNeeds extends PlacementParts {
-  readonly catchingUp: Pick<CatchingUp, 'wait'>
+  readonly catchingUp: Pick<CatchingUp, 'hold' | 'wait'>
 }
 
 /** Commands that are never delayed, since they grant no access and only maintain or end a connection. */
@@ -29,6 +29,17 @@ export class LoginGate {
   get isOpen(): boolean {
     const { quarantine, loads } = this.needs
     return !quarantine.isOn && (!quarantine.hasStartedEmpty || loads.hasCaughtUp())
+  }
+
+  /** Strict mode: messages wait after a long stall of this process, during which their user may have been banned. */
+  get holdsMessages(): boolean {
+    return this.needs.strict !== undefined && this.needs.barrier.isBehindAfterStall
+  }
+
+  /** @param run must check `holdsMessages` again */
+  holdMessage(client: ClientState, run: () => void): void {
+    this.needs.barrier.catchUpAfterStall()
+    this.needs.catchingUp.hold(client, () => !this.holdsMessages, run)
   }
 
   /**

@@ -12,13 +12,16 @@ import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket } from './packets.js'
 
 /**
- * Input counts as possibly stale for this long after a stall, which is enough to accept and read everything that was
- * waiting.
+ * Input counts as possibly stale for this long after a stall, which is usually enough to accept and read everything that
+ * was waiting. A busy server takes longer, so in strict mode input is also stale until the server has caught up.
  */
 const staleForMs = 2_000
 /** Input is held at least this long: enough to notice that the client has already closed its socket. */
 const minHoldMs = 100
-/** The longest time that input is held after a stall. It is reached if this server finds no root that can commit. */
+/**
+ * The longest time that input is held in the default mode. Strict mode needs no limit, since a server that finds no root
+ * disconnects its clients.
+ */
 const maxHoldMs = 5_000
 /** Limits the held input of all connections together. Beyond it, input is handled at once. */
 const maxHeldBytes = 16_777_216
@@ -42,7 +45,7 @@ export class StaleInput {
   readonly #held = new Map<Connection, Held>()
   #bytes = 0
   /** The last stall after which input was held, and the connections that were released since. */
-  #stall = { endedMs: -Infinity, hasCaughtUp: true, released: new WeakSet<Connection>() }
+  #stall = { endedMs: -Infinity, released: new WeakSet<Connection>() }
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -70,6 +73,7 @@ export class StaleInput {
   /** Call each turn, after connections that were taken over have been closed. */
   flush(): void {
     if (this.#held.size === 0) return
+    this.needs.barrier.catchUpAfterStall()
     for (const [connection, held] of this.#held) {
       const { hasEnded } = connection.client
       if (hasEnded || this.needs.time.nowMs >= this.#dueMs(held)) this.release(connection, hasEnded)
@@ -107,16 +111,14 @@ export class StaleInput {
   }
 
   #holdIfStale(connection: Connection, packets: readonly ClientPacket[]): Held | undefined {
-    const { barrier, liveness, time } = this.needs
+    const { barrier, liveness, options, time } = this.needs
     const { longStallEndedMs: endedMs } = liveness
-    if (time.nowMs >= endedMs + staleForMs) return undefined
+    const mustCatchUp = options.strict !== undefined && barrier.isBehindAfterStall
+    if (time.nowMs >= endedMs + staleForMs && !mustCatchUp) return undefined
     const risky = connection.session === undefined ? 'connect' : 'publish'
     if (!packets.some(({ type }) => type === risky)) return undefined
-    if (endedMs !== this.#stall.endedMs) {
-      const stall = { endedMs, hasCaughtUp: false, released: new WeakSet<Connection>() }
-      this.#stall = stall
-      barrier.ask({ isAlive: () => this.#stall === stall, passed: () => void (stall.hasCaughtUp = true) })
-    }
+    if (endedMs !== this.#stall.endedMs) this.#stall = { endedMs, released: new WeakSet<Connection>() }
+    barrier.catchUpAfterStall()
     if (this.#stall.released.has(connection)) return undefined
     const held: Held = { packets: [], sinceMs: time.nowMs, bytes: 0 }
     this.#held.set(connection, held)
@@ -124,7 +126,9 @@ export class StaleInput {
   }
 
   #dueMs({ sinceMs }: Held): number {
-    return sinceMs + (this.#stall.hasCaughtUp ? minHoldMs : maxHoldMs)
+    const { barrier, options } = this.needs
+    if (!barrier.isBehindAfterStall) return sinceMs + minHoldMs
+    return options.strict === undefined ? sinceMs + maxHoldMs : Infinity
   }
 
   #take(connection: Connection): readonly ClientPacket[] {
