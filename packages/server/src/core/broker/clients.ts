@@ -124,7 +124,7 @@ export class Clients {
     const { outbox, sessions, tracker, logouts } = this.needs
     logouts.socketClosed(client)
     tracker.ended(client, isReset)
-    if (outbox.adapter?.lingers(client) !== true) sessions.remove(client, { isReset })
+    if (outbox.adapter?.lingers(client, { isReset }) !== true) sessions.remove(client, { isReset })
   }
 
   #run<Input>(client: ClientState, input: Input, decode: Decoder<Input>, wasHeld = false): void {

@@ -27,7 +27,7 @@ type Only<Name extends keyof Parts, Member extends keyof Parts[Name]> = Pick<Par
 /** Connections and logins, and the memory that they take. */
 export interface ClientServices {
   readonly clients: Only<'clients', 'opened' | 'publishBatch' | 'receive'>
-  readonly sessions: Only<'sessions', 'close' | 'get'>
+  readonly sessions: Only<'sessions', 'close' | 'get' | 'remove'>
   readonly directory: Only<'directory', 'additions' | 'find'>
   readonly readFlow: Only<'readFlow', 'isAnyPaused' | 'isPausedByServer' | 'pause' | 'resume'>
   readonly role: Only<'role', 'isDraining'>

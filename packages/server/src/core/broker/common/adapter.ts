@@ -3,7 +3,7 @@ import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { ClientEvent, StreamNotice } from './client-events.js'
 import type { ClientView } from './client-view.js'
 import type { StreamItem } from './stream-event.js'
-import type { SessionListener } from './session-listener.js'
+import type { Departure, SessionListener } from './session-listener.js'
 
 /** Turns the output for all clients that no `Adapter` owns into effects. */
 export interface DefaultAdapter<Effect> extends SessionListener {
@@ -39,7 +39,7 @@ export interface Adapter extends SessionListener {
   /** The adapter's clients that have messages in their send queues. */
   backlogged(): Iterable<ClientId>
   /** The client's socket has closed. @returns true: the adapter closes the client once it has handled its input */
-  lingers(client: ClientId): boolean
+  lingers(client: ClientId, departure: Departure): boolean
   /** Called when there is output for the client, or its socket is writable again. */
   wake(client: ClientId): void
   /** Applied entries after this index were truncated, or replaced by a snapshot. */

@@ -187,10 +187,10 @@ export class Mqtt implements Adapter {
     this.#active.add(connection)
   }
 
-  lingers(client: ClientId): boolean {
+  lingers(client: ClientId, departure: Departure): boolean {
     const connection = this.#connections.get(client)
     if (connection === undefined) return false
-    this.#staleInput.release(connection, true)
+    if (this.#staleInput.socketClosed(connection, departure)) return true
     return !connection.isOver && connection.socketClosed()
   }
 
@@ -427,7 +427,8 @@ export class Mqtt implements Adapter {
     this.#changedKeys.clear()
     for (const key of keys)
       for (const connection of this.#byKey.get(key) ?? []) {
-        if (connection.checkHolder(isAfterSnapshot)) this.#changedKeys.add(key)
+        if (this.#staleInput.isEnding(connection) || connection.checkHolder(isAfterSnapshot))
+          this.#changedKeys.add(key)
         else if (this.#needs.persistent.get(key, 'p')?.follows !== true) this.#progress.renew(connection)
       }
   }

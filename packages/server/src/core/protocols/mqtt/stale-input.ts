@@ -4,6 +4,7 @@
  * would replace newer retained values. Such input is therefore held until a closed socket would have been noticed, and
  * until this server has applied the takeovers, bans and ACL changes that it missed.
  */
+import type { Departure } from '../../broker/common/session-listener.js'
 import { bytesOf } from './connection-memory.js'
 import type { Connection } from './connection.js'
 import type { DropLog } from './drop-log.js'
@@ -23,7 +24,10 @@ const minHoldMs = 100
  * disconnects its clients.
  */
 const maxHoldMs = 5_000
-/** Limits the held input of all connections together. Beyond it, input is handled at once. */
+/**
+ * Limits the held input of all connections together. Beyond it, input is handled at once, or no longer read if it must
+ * wait for the catch-up.
+ */
 const maxHeldBytes = 16_777_216
 
 /** These packets only answer the server or keep the connection alive, so they may overtake held ones. */
@@ -38,6 +42,9 @@ interface Held {
   readonly packets: ClientPacket[]
   readonly sinceMs: number
   bytes: number
+  hasDisconnect: boolean
+  /** Set once the socket has closed. */
+  departure?: Departure
 }
 
 export class StaleInput {
@@ -66,8 +73,27 @@ export class StaleInput {
       held.bytes += bytes
       this.#bytes += bytes
     }
+    held.hasDisconnect ||= packets.some(isDisconnect)
     this.handle(connection, packets.filter(passes))
-    if (this.#bytes > maxHeldBytes || packets.some(isDisconnect)) this.release(connection, false)
+    const isFull = this.#bytes > maxHeldBytes
+    if (!this.#mustCatchUp(connection)) {
+      if (isFull || held.hasDisconnect) this.#release(connection, false)
+    } else if (isFull && !connection.isOver) this.needs.readFlow.pause(connection.client, 'deciding')
+  }
+
+  /** @returns whether the connection must stay until its held input has been handled, after which it is removed */
+  socketClosed(connection: Connection, departure: Departure): boolean {
+    const held = this.#held.get(connection)
+    if (held === undefined) return false
+    if (this.#mustCatchUp(connection)) held.departure = departure
+    else this.#release(connection, true)
+    return held.departure !== undefined
+  }
+
+  /** Whether the client has ended this connection, whose last packets are held. A takeover must not discard those. */
+  isEnding(connection: Connection): boolean {
+    const held = this.#held.get(connection)
+    return held !== undefined && (held.hasDisconnect || hasClosed(connection, held))
   }
 
   /** Call each turn, after connections that were taken over have been closed. */
@@ -75,8 +101,12 @@ export class StaleInput {
     if (this.#held.size === 0) return
     this.needs.barrier.catchUpAfterStall()
     for (const [connection, held] of this.#held) {
-      const { hasEnded } = connection.client
-      if (hasEnded || this.needs.time.nowMs >= this.#dueMs(held)) this.release(connection, hasEnded)
+      if (this.#mustCatchUp(connection)) continue
+      if (this.isEnding(connection) || this.needs.time.nowMs >= this.#dueMs(held))
+        this.#release(connection, hasClosed(connection, held))
+      if (held.departure === undefined || connection.isOver) continue
+      connection.socketClosed()
+      this.needs.sessions.remove(connection.client.id, held.departure)
     }
   }
 
@@ -85,19 +115,26 @@ export class StaleInput {
     return oldest === undefined ? Infinity : this.#dueMs(oldest)
   }
 
-  /** @param hasEnded the client has closed its socket without DISCONNECT */
-  release(connection: Connection, hasEnded: boolean): void {
+  /** The server has closed this connection. */
+  discard(connection: Connection): void {
+    this.#report(connection, this.#take(connection))
+  }
+
+  /** @param hasEnded the client has closed its socket */
+  #release(connection: Connection, hasEnded: boolean): void {
     const packets = this.#take(connection)
     if (packets.length === 0) return
+    const hasDisconnect = packets.some(isDisconnect)
     if (connection.session === undefined) {
       // A client that pipelines its requests does not wait for CONNACK, so it has not given up.
       const hasRequests = packets.some(isRequest)
-      const hasGivenUp = !hasRequests && (hasEnded || packets.some(isDisconnect))
+      const hasGivenUp = !hasRequests && (hasEnded || hasDisconnect)
       return hasGivenUp ? connection.close() : this.handle(connection, packets)
     }
+    this.needs.readFlow.resume(connection.client, 'deciding')
     // Keep QoS 0 messages, because no client resends them.
     const isAbandoned = (packet: ClientPacket): boolean =>
-      hasEnded && packet.type === 'publish' && packet.qos > 0
+      hasEnded && !hasDisconnect && packet.type === 'publish' && packet.qos > 0
     this.#report(connection, packets.filter(isAbandoned))
     this.handle(
       connection,
@@ -105,22 +142,25 @@ export class StaleInput {
     )
   }
 
-  /** The server has closed this connection. */
-  discard(connection: Connection): void {
-    this.#report(connection, this.#take(connection))
+  get #isStrictAndBehind(): boolean {
+    return this.needs.options.strict !== undefined && this.needs.barrier.isBehindAfterStall
+  }
+
+  /** A CONNECT need not, since it is accepted only after a commit. */
+  #mustCatchUp({ session }: Connection): boolean {
+    return session !== undefined && this.#isStrictAndBehind
   }
 
   #holdIfStale(connection: Connection, packets: readonly ClientPacket[]): Held | undefined {
-    const { barrier, liveness, options, time } = this.needs
+    const { barrier, liveness, time } = this.needs
     const { longStallEndedMs: endedMs } = liveness
-    const mustCatchUp = options.strict !== undefined && barrier.isBehindAfterStall
-    if (time.nowMs >= endedMs + staleForMs && !mustCatchUp) return undefined
+    if (time.nowMs >= endedMs + staleForMs && !this.#isStrictAndBehind) return undefined
     const risky = connection.session === undefined ? 'connect' : 'publish'
     if (!packets.some(({ type }) => type === risky)) return undefined
     if (endedMs !== this.#stall.endedMs) this.#stall = { endedMs, released: new WeakSet<Connection>() }
     barrier.catchUpAfterStall()
     if (this.#stall.released.has(connection)) return undefined
-    const held: Held = { packets: [], sinceMs: time.nowMs, bytes: 0 }
+    const held: Held = { packets: [], sinceMs: time.nowMs, bytes: 0, hasDisconnect: false }
     this.#held.set(connection, held)
     return held
   }
@@ -148,3 +188,6 @@ export class StaleInput {
 }
 
 const isDisconnect = ({ type }: ClientPacket): boolean => type === 'disconnect'
+
+const hasClosed = ({ client }: Connection, { departure }: Held): boolean =>
+  client.hasEnded || departure !== undefined
