@@ -1,7 +1,9 @@
 /** Draining a server: what its neighbours and clients are sent, and when it may be stopped. */
 import test from 'ava'
+import { asClientId, asSessionToken } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
 import { ManualCore } from './support/manual-core.js'
+import { connectPacket } from './support/history-core.js'
 import { InnerNode } from './support/inner-node.js'
 import { effectsOf } from './support/component-fixture.js'
 
@@ -53,6 +55,40 @@ test('a draining server keeps a client if no other server has capacity, and repo
   })
   t.is(node.core.status().clients, 1)
 })
+
+for (const [devices, perRound] of [
+  [100, 20],
+  [1_500, 30],
+] as const)
+  test(`a drain disconnects ${devices} MQTT clients in rounds of ${perRound}, although the other server would take all`, (t) => {
+    const node = new InnerNode().atNewestLevel()
+    const freshToken = asSessionToken('0'.repeat(32))
+    for (let k = 1; k <= devices; k++) {
+      const client = asClientId(k)
+      const packets = [connectPacket({ clientId: `c${k}`, sessionExpirySeconds: 0 })]
+      node.turn(
+        { type: 'client-opened', client, freshToken, dialect: 'mqtt' },
+        { type: 'mqtt-packets', client, packets },
+      )
+      node.commitForwardedAtOnce()
+    }
+    for (let k = 0; k < 4; k++) node.commitForwardedAtOnce()
+    t.is(node.core.drainProgress.clients, devices)
+    node.effects.length = 0
+    node.turn(drain)
+    const rounds: number[] = []
+    for (let step = 0; step < 1_000 && node.core.drainProgress.clients > 0; step++) {
+      for (const { link } of effectsOf(node.effects.splice(0), 'dial')) {
+        node.turn({ type: 'link-opened', link })
+        node.receive(link, { type: 'OFFER_RESULT', count: devices, clients: 0 })
+      }
+      node.receive(node.parent, { type: 'HEARTBEAT', sentMs: 0, echoMs: undefined })
+      const before = node.core.drainProgress.clients
+      node.pass(50)
+      if (node.core.drainProgress.clients < before) rounds.push(before - node.core.drainProgress.clients)
+    }
+    t.deepEqual(rounds, Array(devices / perRound).fill(perRound))
+  })
 
 test('the only server of a cluster cannot be drained', (t) => {
   const root = new ManualCore({ disk: undefined })

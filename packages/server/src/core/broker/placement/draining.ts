@@ -36,6 +36,11 @@ export interface DrainProgress {
 const maxPerRound = 500
 /** Pause between rounds. */
 const pauseMs = 200
+/**
+ * A requested drain disconnects the clients that cannot be redirected over this many rounds, but at least this many in
+ * each. Their reconnections would otherwise saturate the other servers, and delay those servers' own clients.
+ */
+const disconnects = { rounds: 50, leastPerRound: 20 }
 /** An older promise of slots says too little about the other server's disk and capacity. */
 const spareForMs = 1_000
 /** Strict mode: the pause between checks while the cluster needs this server, and while it does not. */
@@ -52,6 +57,7 @@ export class Draining {
   /** The slots of the last round that no redirected client has taken. */
   #spareSlots = 0
   #spareUntilMs = 0
+  #disconnectsPerRound = disconnects.leastPerRound
   /** Counts cancellations of the drain, which also cancel drain requests that are still being checked. */
   #undos = 0
   /** Strict mode: the latest check of whether the cluster needs this server. `nextMs` is absent while it runs. */
@@ -86,6 +92,8 @@ export class Draining {
     this.#isDone = false
     this.#whyBlocked = this.#check = undefined
     this.#nextRoundMs = this.#spareSlots = 0
+    const share = Math.ceil(this.needs.sessions.count / disconnects.rounds)
+    this.#disconnectsPerRound = Math.max(disconnects.leastPerRound, share)
     membership.changed()
     outbox.report(isOn ? { event: 'draining', children: children.count } : { event: 'drain-ended' })
     if (!isOn) this.#stopAsking()
@@ -214,7 +222,8 @@ export class Draining {
     if (role.isDrainRequested) this.#closeIdlePublishers()
     const needsSlot = (client: ClientState): boolean =>
       outbox.adapter?.owns(client.id) === true || (!role.isDrainRequested && movable.isIdlePublisher(client))
-    const wanted = this.#ready().length + members.filter(needsSlot).length
+    const mostDisconnects = role.isDrainRequested ? this.#disconnectsPerRound : Infinity
+    const wanted = this.#ready().length + Math.min(members.filter(needsSlot).length, mostDisconnects)
     if (wanted > 0) {
       drainTargets.ask(Math.min(wanted, maxPerRound), !role.isDrainRequested)
       this.#isAsking = true
