@@ -11,7 +11,7 @@ import type { Site } from '#support/reference/site.js'
 import { trustingTheCa } from '#support/reference/stock/node-program.js'
 import { startNodeRedAs } from '#support/reference/stock/node-red.js'
 import type { Observation, Recorder } from '#support/rehearsal/observations.js'
-import { chatEveryMs, deviceName, deviceNames, users, usesQosTwo } from './population.js'
+import { chatEveryMs, deviceName, deviceNames, isSleeper, users, usesQosTwo } from './population.js'
 import { joinChat, watchConnection } from './programs/chat.js'
 import type { ProgramSettings } from './programs/harness.js'
 
@@ -45,8 +45,13 @@ export class Clients {
     await this.#start(site.client, 'web-clients', users.webServers)
     await this.#startNodeRed()
     for (const name of users.pages) await this.#openPage(name)
-    const names = deviceNames(this.shared.devices)
-    while (names.length > 0) await this.#start(site.client, 'devices', names.splice(0, devicesPerProcess))
+    const { sleepers = [], others = [] } = Object.groupBy(deviceNames(this.shared.devices), (_, number) =>
+      isSleeper(number, this.shared.seed) ? 'sleepers' : 'others',
+    )
+    // In a reconnect storm, a process with a thousand devices takes seconds for each turn of its event loop. A device that
+    // woke there would wait for its own process rather than for the servers.
+    for (const names of [others, sleepers])
+      while (names.length > 0) await this.#start(site.client, 'devices', names.splice(0, devicesPerProcess))
   }
 
   async startPublishing(): Promise<void> {

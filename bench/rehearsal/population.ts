@@ -1,4 +1,5 @@
 /** The rehearsal's users, their rates and their ACLs. Each client has a user of its own name. */
+import { Random } from '@jwp/protocol'
 
 /** The fleet publishes `--rate` states per second, and gets one command for this many of them. */
 export const statesPerCommand = 4
@@ -29,6 +30,9 @@ export const users = {
 
 export const deviceName = (number: number): string => `d${String(number).padStart(4, '0')}`
 export const deviceNames = (count: number): string[] => Array.from({ length: count }, (_, k) => deviceName(k))
+/** One in ten of the quiet devices sleeps for minutes at a time. */
+export const isSleeper = (number: number, seed: number): boolean =>
+  number >= busyDevices && new Random(seed * 100_000 + number).chance(0.1)
 export const usesQosTwo = (number: number): boolean => number % 2 === 0
 
 /** @param guests an operator's change, which affects no client of the rehearsal */

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import tls from 'node:tls'
 import { Random } from '@jwp/protocol'
-import { busyDevices, busyEveryMs, usesQosTwo } from '../population.js'
+import { busyDevices, busyEveryMs, isSleeper, usesQosTwo } from '../population.js'
 import { every, follow, record, settings } from './harness.js'
 import { MqttSession } from './mqtt-session.js'
 
@@ -26,7 +26,7 @@ class Device {
     readonly name: string,
     private readonly number = Number(name.slice(1)),
   ) {
-    this.#random = new Random(settings.seed * 100_000 + number)
+    this.#random = new Random(settings.seed * 100_000 + 50_000 + number)
     this.session = new MqttSession(
       name,
       { filter: `dev/${name}/command`, qos: 2, streams: [`command/${name}`] },
@@ -37,7 +37,7 @@ class Device {
 
   start(signal: AbortSignal): () => void {
     const isBusy = this.number < busyDevices
-    if (!isBusy && this.#random.chance(0.1)) void this.#sleepRepeatedly(signal)
+    if (isSleeper(this.number, settings.seed)) void this.#sleepRepeatedly(signal)
     const options = { qos: usesQosTwo(this.number) ? 2 : 1, retain: true } as const
     const publish = (): void => {
       if (!this.#isAsleep) this.session.publish(`state/${this.name}`, `dev/${this.name}/state`, options)

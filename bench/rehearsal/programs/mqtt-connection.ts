@@ -17,6 +17,10 @@ export function connectMqtt(name: string, options: IClientOptions, hasStatus = f
   })
   const status = { topic: `dev/${name}/status`, qos: 1, retain: true } as const
   let [attempt, isOpen] = [0, false]
+  const ended = (): void => {
+    if (isOpen) record(name, { saw: 'disconnected' })
+    isOpen = false
+  }
   client.on('packetsend', (packet) => {
     if (packet.cmd !== 'connect') return
     attempts.set(name, (attempt = (attempts.get(name) ?? 0) + 1))
@@ -26,14 +30,14 @@ export function connectMqtt(name: string, options: IClientOptions, hasStatus = f
   client.on('packetreceive', (packet) => {
     if (packet.cmd !== 'connack' || (packet.returnCode ?? packet.reasonCode) !== 0) return
     isOpen = true
+    // The event `close` comes some turns of the event loop later, which take seconds in a reconnect storm. The immediate
+    // lets the library handle the last packets first.
+    for (const event of ['end', 'error']) client.stream.once(event, () => setImmediate(ended))
     record(name, { saw: 'connected', isMqtt: true, attempt, ...serverOf(client.stream as TLSSocket) })
   })
   if (hasStatus)
     client.on('connect', () => client.publish(status.topic, `online ${attempt}`, { qos: 1, retain: true }))
-  client.on('close', () => {
-    if (isOpen) record(name, { saw: 'disconnected' })
-    isOpen = false
-  })
+  client.on('close', ended)
   client.on('error', ({ message }) => console.log(`${new Date().toISOString()} ${name}: ${message}`))
   return client.connect()
 }
