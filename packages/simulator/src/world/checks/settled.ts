@@ -9,6 +9,7 @@ import { simulatedTiming } from '../simulated-timing.js'
 import { Checker } from './checker.js'
 import type { Fork } from './forks.js'
 import type { ShadowLog } from './log-shadow.js'
+import { orderExcuses } from './order-precondition.js'
 
 /** How often to sample the entries that all servers have applied: often enough to cover most of them at little cost. */
 const lookEveryMs = 200
@@ -46,7 +47,7 @@ export class Settled extends Checker implements Observer {
   judge({ entries, indexByKey }: ShadowLog): void {
     const counter = this.run.coverage.of('an entry that all servers have applied keeps its index', 'entries')
     for (const [k, { key, epoch }] of this.#entries.entries()) {
-      const excuse = this.#excuse(this.run.forks.at({ epoch, index: k + 1 }))
+      const excuse = this.#excuse(this.run.forks.at({ epoch, index: k + 1 }), entries)
       if (counter.checksUnless(excuse) && entries[k]?.key !== key)
         return this.accuse(
           'I3 what all servers have applied keeps its place',
@@ -57,10 +58,16 @@ export class Settled extends Checker implements Observer {
 
   /**
    * Why entries that all live servers had applied may still have moved to other indexes. A server can become root
-   * without those entries if it founds a new cluster, or restarts after a power failure long before the others.
+   * without those entries if it founds a new cluster, restarts from its disk on the other side of a long partition, or
+   * restarts after a power failure long before the others.
    */
-  #excuse(fork: Fork | undefined): string | undefined {
+  #excuse(fork: Fork | undefined, final: ShadowLog['entries']): string | undefined {
     if (fork === undefined || fork.first === 1) return fork?.excuse
+    const rivalEpoch = final[fork.first - 1]?.epoch
+    const hasReturnedAsRival = ({ continuedBy: next }: ServerProcess): boolean =>
+      next !== undefined && rivalEpoch?.endsWith(`.${next.id}`) === true && !fork.servers.has(next)
+    if (fork.excuse === orderExcuses['partitioned too long'] && this.world.servers.some(hasReturnedAsRival))
+      return 'a server that had missed them restarted on the other side of a partition'
     const cameBackApart = this.world.plan.faults.some(
       (fault) =>
         fault.kind === 'blackout' &&
