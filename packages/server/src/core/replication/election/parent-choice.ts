@@ -1,4 +1,7 @@
-/** Chooses the parent among the servers that would accept us: the configured one, or else the nearest former ancestor. */
+/**
+ * Chooses the parent among the servers that would accept us: the configured one, or else the nearest former ancestor, or
+ * else any other.
+ */
 import { earliest } from '../../base/earliest.js'
 import type { Shared } from '../../base/shared.js'
 import type { Timers } from '../links/timers.js'

@@ -1,6 +1,7 @@
 /**
  * Compacts the log: drops entries that every attached server has, once they exceed the retention's age or size limit. A
- * server that needs them later gets a snapshot instead (`snapshot-parts.ts`).
+ * server that needs them later gets a snapshot instead: `joining/join-requests.ts` decides that, and `downlink.ts` sends
+ * it.
  */
 import type { LogIndex } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'

@@ -1,6 +1,7 @@
 /**
  * Forwards entries towards the root. Until an entry is sequenced, it is queued at every server between its client and
- * the root, and each confirms that to its child (`batch-receipts.ts`).
+ * the root, and each confirms that to its child (`batch-receipts.ts`). A new parent is sent the whole queue again,
+ * and ignores the entries that are already in its log or queue.
  */
 import {
   inBatches,
