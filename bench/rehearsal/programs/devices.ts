@@ -2,9 +2,11 @@
  * MQTT devices with a will, a retained status and a retained state, which take commands at QoS 2. They use both protocol
  * versions, and publish at QoS 1 or 2. A few are busy, and one in ten of the others sleeps for minutes at a time.
  */
+import { lookup } from 'node:dns/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import tls from 'node:tls'
+import { createSecureContext, type ConnectionOptions } from 'node:tls'
 import { Random } from '@jwp/protocol'
+import { publicName } from '#support/reference/credentials.js'
 import { busyDevices, busyEveryMs, isSleeper, usesQosTwo } from '../population.js'
 import { every, follow, record, settings } from './harness.js'
 import { MqttSession } from './mqtt-session.js'
@@ -13,9 +15,13 @@ const connectingAtOnce = 20
 const stateEveryMs = (1_000 * settings.devices) / settings.rate
 const disconnect = Buffer.of(0xe0, 0)
 
-// By default, Node also computes a P-384 key share for each connection, which the servers do not use. A real device
-// would do that on its own processor. Here it delays the other devices and takes CPU time from the servers.
-tls.DEFAULT_ECDH_CURVE = 'X25519MLKEM768'
+// For each connection, Node would build a TLS context, resolve the name, and compute a P-384 key share that the servers
+// do not use. A real device does that on its own processor. Here it would take CPU time from the servers.
+const addresses = await lookup(publicName, { all: true })
+const socketOptions: ConnectionOptions = {
+  secureContext: createSecureContext({ ecdhCurve: 'X25519MLKEM768' }),
+  lookup: (_name, _options, resolved) => process.nextTick(resolved, null, addresses),
+}
 
 class Device {
   readonly session: MqttSession
@@ -30,7 +36,7 @@ class Device {
     this.session = new MqttSession(
       name,
       { filter: `dev/${name}/command`, qos: 2, streams: [`command/${name}`] },
-      { protocolVersion: number % 4 < 2 ? 4 : 5 },
+      { ...(socketOptions as object), protocolVersion: number % 4 < 2 ? 4 : 5 },
       true,
     )
   }
