@@ -61,6 +61,14 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'I3 one order',
   },
   {
+    title:
+      'a server that restarts from its disk beyond a brief partition becomes root at once, and wins the merge',
+    file: 'server/dist/core/replication/election/default-election.js',
+    from: 'if (ageMs > waitMs)',
+    to: "if (freshAloneMs === 0) return { is: 'take-over', allGone: true }; if (ageMs > waitMs)",
+    breaks: 'I3 what all servers have applied keeps its place',
+  },
+  {
     title: 'two in-sync children both become root shortly before a crash during an election',
     ...everyHeirTakesOver,
   },
