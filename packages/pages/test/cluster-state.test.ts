@@ -57,6 +57,17 @@ test('the live page recognises a restarted server by its name', (t) => {
   t.deepEqual(texts(quick), ['b restarted and is attached to a'])
 })
 
+test('the live page says that a server is reachable again, whatever else it has done since', (t) => {
+  const returnsAs = (more: Partial<SampledServer>) =>
+    texts(stateAfter([root, server('b', { role: 'silent' })], [root, server('b', more)]))
+  t.deepEqual(returnsAs({}), ['b is reachable again and is attached to a'])
+  t.deepEqual(returnsAs({ role: 'orphan' }), ['b is reachable again and is looking for a parent'])
+  t.deepEqual(returnsAs({ healed: { lost: 'c', tookMs: 22, atMs: 900 } }), [
+    'b is reachable again',
+    'b lost c, and is attached to a',
+  ])
+})
+
 test('a vanished server is eventually removed from the drawing', (t) => {
   const cluster = stateAfter([root, server('b')], ...Array.from({ length: 20 }, () => [root]))
   t.deepEqual(presentAndGone(cluster)[1], [])

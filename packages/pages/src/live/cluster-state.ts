@@ -50,7 +50,7 @@ export function applyChange(cluster: ClusterState | undefined, change: TreeChang
       })),
     ...change.servers.flatMap((server) => {
       const earlier = before.get(server.id) ?? left.find(({ name }) => name === server.name)
-      return eventOf(earlier, server, names, atMs) ?? []
+      return eventsOf(earlier, server, names, atMs)
     }),
   ]
   return {
@@ -90,39 +90,38 @@ export function presentAndGone({
  * Describes how a server has changed between two samples, if it has.
  * @param before the server in the previous sample, possibly from before a restart
  */
-function eventOf(
+function eventsOf(
   before: SampledServer | undefined,
   now: SampledServer,
   names: ReadonlyMap<string, string>,
   atMs: number,
-): ClusterEvent | undefined {
+): ClusterEvent[] {
   const { role, healed } = now
   const name = shortName(now.name)
   const place =
     role === 'root' ? 'is the root' : `is attached to ${names.get(now.parent ?? '') ?? 'another server'}`
-  if (role === 'gone') return before?.role === 'gone' ? undefined : { atMs, text: `${name} left` }
+  const event = (text: string): ClusterEvent[] => [{ atMs, text: `${name} ${text}` }]
+  if (role === 'gone') return before?.role === 'gone' ? [] : event('left')
   if (role === 'silent')
-    return before?.role === 'silent'
-      ? undefined
-      : { atMs, text: `${name} is unreachable: ${now.trouble ?? 'unknown cause'}` }
-  if (role === 'orphan')
-    return before?.role === 'orphan' ? undefined : { atMs, text: `${name} is looking for a parent` }
+    return before?.role === 'silent' ? [] : event(`is unreachable: ${now.trouble ?? 'unknown cause'}`)
+  // A silent server that no parent lists has its address as its id, which says nothing about a restart.
+  const isBack = before?.role === 'silent' && (before.id === now.id || before.id === before.place)
+  if (role === 'orphan' && isBack) return event('is reachable again and is looking for a parent')
+  if (role === 'orphan') return before?.role === 'orphan' ? [] : event('is looking for a parent')
   // Detect a new recovery without comparing `healed.atMs`, which varies by about 100 ms between samples of the same
   // one.
   const hasHealed = healed?.lost !== before?.healed?.lost || healed?.tookMs !== before?.healed?.tookMs
-  if (healed !== undefined && hasHealed && atMs - healed.atMs < maxRecoveryAgeMs)
-    return {
-      atMs: healed.atMs,
-      text: `${name} lost ${shortName(healed.lost)}, and ${place}`,
-      tookMs: healed.tookMs,
-    }
-  if (before === undefined) return { atMs, text: `${name} joined and ${place}` }
-  // A silent server that no parent lists has its address as its id, which says nothing about a restart.
-  if (before.role === 'silent' && (before.id === now.id || before.id === before.place))
-    return { atMs, text: `${name} is reachable again and ${place}` }
-  if (before.id !== now.id || before.role === 'gone') return { atMs, text: `${name} restarted and ${place}` }
-  if (before.role !== role || before.parent !== now.parent) return { atMs, text: `${name} ${place} now` }
-  return undefined
+  if (healed !== undefined && hasHealed && atMs - healed.atMs < maxRecoveryAgeMs) {
+    const text = `${name} lost ${shortName(healed.lost)}, and ${place}`
+    return [
+      { atMs: healed.atMs, text, tookMs: healed.tookMs },
+      ...(isBack ? event('is reachable again') : []),
+    ]
+  }
+  if (before === undefined) return event(`joined and ${place}`)
+  if (isBack) return event(`is reachable again and ${place}`)
+  if (before.id !== now.id || before.role === 'gone') return event(`restarted and ${place}`)
+  return before.role !== role || before.parent !== now.parent ? event(`${place} now`) : []
 }
 
 /** The messages per second that clients have published between two samples, at the servers that are in both. */
