@@ -46,13 +46,9 @@ function brokenBuild(t: ExecutionContext, file: string, from: string, to: string
   const urlOf = (each: string): string => JSON.stringify(pathToFileURL(each).href)
   const broken = JSON.stringify({ format: 'module', shortCircuit: true, source: parts.join(to) })
   writeFileSync(
-    join(folder, 'hooks.mjs'),
-    `export const load = (url, context, next) => (url === ${urlOf(path)} ? ${broken} : next(url, context))`,
-  )
-  writeFileSync(
     join(folder, 'jwp.mjs'),
-    `import { register } from 'node:module'
-    register('./hooks.mjs', import.meta.url)
+    `import { registerHooks } from 'node:module'
+    registerHooks({ load: (url, context, next) => (url === ${urlOf(path)} ? ${broken} : next(url, context)) })
     const { start } = await import(${urlOf(inCheckout('packages/cli/dist/start.js'))})
     await start(process.argv.slice(2))`,
   )

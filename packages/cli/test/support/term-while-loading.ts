@@ -1,8 +1,17 @@
 /** Loaded before a command: sends it SIGTERM in the middle of its imports, or while its bundle is loaded. */
-import { register } from 'node:module'
+import { registerHooks } from 'node:module'
 import vm from 'node:vm'
 
-register(new URL('term-hooks.js', import.meta.url))
+let isSent = false
+registerHooks({
+  resolve(specifier, context, next) {
+    if (specifier.startsWith('@oclif/') && !isSent) {
+      isSent = true
+      process.kill(process.pid, 'SIGTERM')
+    }
+    return next(specifier, context)
+  },
+})
 
 vm.Script = class extends vm.Script {
   constructor(...[code, options]: ConstructorParameters<typeof vm.Script>) {

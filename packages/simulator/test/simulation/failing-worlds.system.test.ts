@@ -1,11 +1,11 @@
 /** How `jwp sim` reports and shrinks runs that violate a guarantee. */
-import { register } from 'node:module'
 import test from 'ava'
 import type { WorldPlan } from '@jwp/simulator/world'
 import { mutants } from '../support/mutants.js'
+import { mutateOnLoad } from '../support/mutate-on-load.js'
 
 const mutant = mutants.find(({ title }) => title === 'the root commits without its in-sync children')
-register('../support/mutate-on-load.js', import.meta.url, { data: { mutant } })
+mutateOnLoad(mutant!)
 // Import only after registering the hook, since modules loaded earlier are not mutated.
 const { faultMixes, nodePlatform, runSimulation } = await import('@jwp/simulator')
 const { drawPlan, runPlan, shrinkPlan } = await import('@jwp/simulator/world')

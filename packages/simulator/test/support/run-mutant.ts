@@ -4,7 +4,6 @@
  * Arguments: the mutant as JSON, and optionally `keep` to search for a new plan, shrink it and store it.
  */
 import { readFile } from 'node:fs/promises'
-import { register } from 'node:module'
 import { faultMixes, nodePlatform, type FaultMix } from '@jwp/simulator'
 import {
   drawPlan,
@@ -16,14 +15,14 @@ import {
 } from '@jwp/simulator/world'
 import { keepMutantPlan, mutantPlanOf } from './mutant-plans.js'
 import { maxRuns, type Mutant } from './mutants.js'
-import type { Mutation } from './mutate-on-load.js'
+import { mutateOnLoad } from './mutate-on-load.js'
 
 const mutant = JSON.parse(process.argv[2]!) as Mutant
 const isKeeping = process.argv[3] === 'keep'
 /** The limit on simulation runs for shrinking a plan. */
 const maxShrinkRuns = 80
 
-register('./mutate-on-load.js', import.meta.url, { data: { mutant, onlyMarked: true } satisfies Mutation })
+mutateOnLoad(mutant, { onlyMarked: true })
 const mutated = (await import(`${import.meta.resolve('@jwp/simulator/world')}?mutant`)) as {
   readonly firstViolation: typeof firstViolation
   readonly runPlan: typeof runPlan
