@@ -146,7 +146,7 @@ export class Clients {
       globalThis.observations = []
       const note = (client, sight) => observations.push({ atMs: Date.now(), client, ...sight })
       const { connect } = await import(URL.createObjectURL(new Blob([${library}], { type: 'text/javascript' })))
-      const connection = await connect({ username: '${name}', secret: '${this.#passwordOf(name)}' })
+      const connection = await connect({ username: '${name}', secret: '${this.#passwordOf(name)}', discover: false })
       ;(${watchConnection.toString()})(connection, '${name}', note, 'nginx')
       globalThis.send = await (${joinChat.toString()})(connection, '${name}', note)`
     const phone = await Phone.open({ site: this.site, pageScript }, name)
