@@ -174,6 +174,42 @@ test('compare-and-set writes keep their outcomes when their servers rejoin after
   t.regex(retained, new RegExp(`"value":${set.length},`))
 })
 
+test('acknowledged MQTT messages return after a promotion, although their client has connected again', (t) => {
+  const device = {
+    ...({
+      name: 'device',
+      servers: ['s0', 's2'],
+      startAtMs: 1_500,
+      version: 4,
+      deliversOn: 'publish',
+    } as const),
+    ...({ subscriptions: [], publishes: { topic: 'data', everyMs: 100, qos: [1] } } as const),
+  }
+  const cluster = new Cluster(3, { mqttClients: [device], limits: { backlogMs: 3_600_000 } })
+  const { world } = cluster
+  cluster.crash('s2')
+  world.advance(6_000)
+  cluster.crash('s0', 's1')
+  world.startAgain('s2')
+  t.is(cluster.promote('s2'), 'done')
+  world.startServer('s1', { losesDisk: true, remote: 's2' })
+  world.advance(6_000)
+  const client = world.mqttClients[0]!
+  t.is(client.server?.host, 's2')
+  const acknowledged = client.outbound.all.filter(({ acknowledgedOn }) => acknowledgedOn === 0)
+  const missing = () => {
+    const logged = [...world.server('s2')!.core.backup()]
+      .flatMap((message) => (message.type === 'LOG' ? message.runs : []))
+      .filter(({ topic }) => topic === 'data')
+      .flatMap((run) => Array.from({ length: run.count }, (_, k) => nodePlatform.decodeUtf8(run.bodyAt(k))))
+    return acknowledged.filter(({ text }) => !logged.some((line) => line.includes(`"${text}"`))).length
+  }
+  t.true(missing() > 20)
+  world.startAgain('s0')
+  world.advance(6_000)
+  t.is(missing(), 0)
+})
+
 test('compare-and-sets that their clients resend after a promotion keep their outcomes', (t) => {
   const cluster = new Cluster(3, contended)
   const set = promotedWithout(t, cluster, () => undefined)

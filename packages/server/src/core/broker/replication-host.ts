@@ -3,6 +3,7 @@ import type { ServerStatus } from '@jwp/protocol'
 import type { ReplicationHost } from '../replication/host.js'
 import { GroupMerge } from './groups/group-merge.js'
 import { droppedTopics } from './history/gaps/dropped-topics.js'
+import { LateMessages } from './mqtt-sessions/late-messages.js'
 import { SubscriptionMerge } from './mqtt-sessions/subscription-merge.js'
 import { PeerMessages } from './peer-messages.js'
 import { Shutdown } from './placement/shutdown.js'
@@ -27,7 +28,7 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
       ...screening.guard({ accessChanges, retainedMerge: new RetainedMerge({ ...broker, mergeScreen }) }),
     }),
     logMemory: broker.logMemory,
-    conditions: broker.options.strict && new Conditions(broker),
+    conditions: broker.options.strict && conditionsOf(broker),
     publisherQuota: broker.publisherOwners.pressure,
     expiredPublishers: broker.expiredPublishers,
     screening,
@@ -44,6 +45,14 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
     treeListeners: { first: takeovers, beforeLog: [sweep, roomMembers], afterLog: [loads, copier] },
     logFollower: broker.tracing,
     projections: projectionsOf(broker),
+  }
+}
+
+function conditionsOf(broker: BrokerComponents): ReplicationHost['conditions'] {
+  const [conditions, lateMessages] = [new Conditions(broker), new LateMessages(broker)]
+  return {
+    nextOf: (run, now) => conditions.nextOf(lateMessages.nextOf(run, now), now),
+    afterPromotion: (runs, isAnyCommitted) => conditions.afterPromotion(runs, isAnyCommitted),
   }
 }
 

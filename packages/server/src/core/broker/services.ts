@@ -73,6 +73,7 @@ export interface PersistentSessionServices {
     | 'onFalseWill'
     | 'onLost'
     | 'sessions'
+    | 'superseded'
   >
   readonly isolation: Only<'isolation', 'holdsAcknowledgements'>
   readonly crashCheck: Parts['crashCheck']

@@ -120,7 +120,8 @@ export interface TreeServices {
   readonly crashCheck: Pick<CrashCheck, 'hasCrashed'>
   readonly otherTrees: Pick<OtherTrees, 'silent'>
   readonly childHandover: Pick<ChildHandover, 'advance'>
-  readonly strict?: Pick<StrictMode, 'availability' | 'checkReplaceable' | 'status'> | undefined
+  readonly strict?:
+    Pick<StrictMode, 'availability' | 'checkReplaceable' | 'promotedTerm' | 'status'> | undefined
   readonly leaving: Pick<Leaving, 'begin'>
   readonly quarantine: Pick<Quarantine, 'hasStartedEmpty' | 'isOn'>
   readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>

@@ -47,6 +47,8 @@ export interface MqttClientPlan {
   readonly willText?: string
   /** Each connection has a clean session, into which the client resends its messages. Default false. */
   readonly isClean?: boolean
+  /** The client does not resend unacknowledged messages. Only with `isClean`. Default false. */
+  readonly givesUp?: boolean
   /** Each connection has a new client id. Only with `isClean`. Default false. */
   readonly changesId?: boolean
 }

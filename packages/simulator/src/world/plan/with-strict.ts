@@ -1,6 +1,7 @@
 /** Adapts any simulation plan so that the cluster runs in strict mode. */
 import { Random } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
+import type { MqttClientPlan } from './mqtt-plan.js'
 import type { WorldPlan } from './world-plan.js'
 
 /** Older releases have no strict mode. */
@@ -42,5 +43,18 @@ export function withStrict(plan: WorldPlan): WorldPlan {
     leaseClients: mayCount && !hasTopicReaders ? random.pick([0, 3]) : 0,
     servers,
     faults,
+    ...(plan.mqttClients && { mqttClients: [...plan.mqttClients, ...drawScripts(plan)] }),
   }
+}
+
+/** Publishers that give up their unacknowledged messages. Only strict mode keeps those from following newer ones. */
+function drawScripts({ seed, servers }: WorldPlan): MqttClientPlan[] {
+  const random = new Random(seed ^ 0x5c2197)
+  if (random.chance(0.5)) return []
+  const names = servers.map(({ name }) => name)
+  return names.slice(0, 3).map((first, k) => ({
+    ...{ name: `script${k}`, servers: [first, ...names.filter((name) => name !== first)], startAtMs: 1_500 },
+    ...{ version: 4, subscriptions: [], deliversOn: 'publish', isClean: true, givesUp: true },
+    publishes: { topic: `data/script${k}`, everyMs: 150, qos: [1, 2] },
+  }))
 }

@@ -7,6 +7,14 @@ const sessions = 'server/dist/core/broker/mqtt-sessions/persistent-sessions.js'
 
 export const mqttMutants: readonly Mutant[] = [
   {
+    title: 'MQTT: a strict root logs the late messages of a connection that was taken over',
+    file: 'server/dist/core/broker/mqtt-sessions/late-messages.js',
+    from: 'return now >= from &&',
+    to: 'return false &&',
+    breaks: 'MQTT keeps sender order',
+    in: 'strict-mqtt',
+  },
+  {
     title: 'MQTT: a client without a Receive Maximum gets the full window at once',
     file: 'server/dist/core/protocols/mqtt/send-window.js',
     from: 'const initial = 20',

@@ -39,12 +39,13 @@ import {
   type SubscriptionRow,
 } from './rows.js'
 import { SessionRows } from './session-rows.js'
+import { SupersededConnections } from './superseded-connections.js'
 import { UnannouncedSessions } from './unannounced-sessions.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface PersistentSessionsNeeds extends Pick<
   CommonParts,
-  'clusterLevel' | 'log' | 'platform' | 'time'
+  'clusterLevel' | 'log' | 'options' | 'platform' | 'time'
 > {
   /** Called when the log records a connection at `server`, or that `server` is alive. */
   readonly onConnected: (server: PublisherId) => void
@@ -74,6 +75,8 @@ export class PersistentSessions extends SessionRows {
   readonly voids = new Voids()
   readonly unannounced = new UnannouncedSessions()
   readonly interruptedResends = new InterruptedResends()
+  /** Only in strict mode. */
+  readonly superseded: SupersededConnections | undefined
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   #lastRow: SubscriptionRow | undefined
@@ -93,6 +96,7 @@ export class PersistentSessions extends SessionRows {
 
   constructor(private readonly needs: PersistentSessionsNeeds) {
     super()
+    this.superseded = needs.options.strict && new SupersededConnections()
   }
 
   /** The servers that hold sessions and have not been declared gone. */
@@ -166,13 +170,15 @@ export class PersistentSessions extends SessionRows {
 
   apply(entry: LogEntry, index: LogIndex): void {
     const { platform } = this.needs
-    if (entry.kind === 'session')
+    if (entry.kind === 'session') {
+      this.superseded?.heard(entry)
       for (const operation of bodyOf(entry, operationsShape, platform) ?? [])
         this.#run(operation, { index, entry })
-    else if (entry.kind === 'gone') {
+    } else if (entry.kind === 'gone') {
       const { server, connections } = bodyOf(entry, goneBodyShape, platform) ?? {}
-      if (server !== undefined && connections === undefined && this.isOwnerServer(server))
-        this.set(index, '', ['g', server], index)
+      if (server === undefined || connections !== undefined) return
+      this.superseded?.gone(server, entry.timestamp)
+      if (this.isOwnerServer(server)) this.set(index, '', ['g', server], index)
     } else if (entry.kind === 'retained') {
       // The other side's log has dropped this will, but it is still that side's retained message.
       const line = decodeChange(entry.body, platform)?.message?.line
@@ -220,6 +226,7 @@ export class PersistentSessions extends SessionRows {
     this.unannounced.note(operation)
     if (operation.does === 'connect')
       return operation.isAgain === true ? this.#rejoin(operation, at) : this.#connect(operation, at)
+    if (operation.does === 'end') this.superseded?.ended(entry.publisher, key, stamp)
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['w', stamp], undefined)
     const row = this.sessions.get(key)
     if (row === undefined) return
@@ -260,6 +267,7 @@ export class PersistentSessions extends SessionRows {
         return
       case 'lose':
         if (!(isHolder && row.endedAt === undefined && operation.term === entry.epoch)) return
+        this.superseded?.lost(key, row)
         this.onLost(key, stamp)
         return this.#end(at, key, { ...row, previous: stamp }, 'server-lost')
       case 'expire':
@@ -315,8 +323,10 @@ export class PersistentSessions extends SessionRows {
     if (will !== undefined && before === undefined) this.onNewWill(key, will.topic)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['p'], { mark: index, acknowledged: [], assigned: [] })
+    this.superseded?.connected(key, entry.timestamp)
     if (wasConnected) {
       const isLost = before.home !== entry.publisher && this.get('', 'g', before.home) !== undefined
+      if (before.home !== entry.publisher) this.superseded?.takenOver(key, before, entry.timestamp, isLost)
       this.#announce(index, key, before, isLost ? 'server-lost' : 'taken-over', true)
     }
     this.#announce(index, key, this.sessions.get(key)!, undefined, true)
@@ -335,6 +345,7 @@ export class PersistentSessions extends SessionRows {
   ): void {
     const before = this.sessions.get(key)
     if (before === undefined ? expiryMs > 0 : before.stamp !== stamp || before.previous !== stamp) return
+    this.superseded?.rejoined(entry.publisher, key)
     const row = before ?? { username, clientId, expiryMs, stamp, home: entry.publisher, createdBy: stamp }
     this.set(
       index,

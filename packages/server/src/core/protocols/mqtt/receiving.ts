@@ -159,8 +159,8 @@ export class Receiving {
 
   /**
    * The message's metadata. A healing partition, or a restart that recovers this server's queue, can order a message
-   * after those of the client's next connection. Where that could cause a duplicate or an outdated retained value, the
-   * metadata names this connection, so that servers can detect it.
+   * after those of the client's next connection. Where that could cause a duplicate or an outdated retained value, or
+   * where a strict root would discard the message, the metadata names this connection, so that servers can detect it.
    */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
     const { levelGate, options, persistent, time } = this.needs
@@ -177,7 +177,8 @@ export class Receiving {
     // A clean session promises nothing across connections, so it pays for this only where a queue can be recovered.
     const isResendable =
       qos === 1 && (isPersistent || (options.disk !== undefined && levelGate.open(levelSeven) === undefined))
-    if (!(isResendable || retain) || levelGate.open(levelFive) !== undefined)
+    const mayBeDiscarded = qos > 0 && options.strict !== undefined
+    if (!(isResendable || retain || mayBeDiscarded) || levelGate.open(levelFive) !== undefined)
       return isNamed ? { session } : undefined
     if (!isResendable) return { session, origin: [stamp] }
     const mayBeResend = this.#resendsUntilMs > 0 && (packet.dup === true || time.nowMs < this.#resendsUntilMs)

@@ -80,6 +80,11 @@ export class SessionOwnership {
     const { key, stamp, will } = this.connecting
     const row = persistent.sessions.get(key)
     if (row !== undefined && row.stamp > stamp) return takenOver
+    // A strict root discards this connection's messages once a newer one has come, so they must not be acknowledged. The
+    // newer connection may have ended and left no row, and a snapshot does not show whether there was one.
+    if (persistent.superseded?.has(key, stamp) === true) return takenOver
+    const wasLost = this.isLost || this.#closesByMs !== undefined
+    if (persistent.superseded !== undefined && isAfterSnapshot && wasLost) return ended
     if (this.#entry.n > sessionOperations.committed) return 'open'
     // The row shows an older connection because the log was truncated. This connection's entry will be applied again.
     if (session === undefined && !isAfterSnapshot && row !== undefined && row.stamp < stamp) return undefined

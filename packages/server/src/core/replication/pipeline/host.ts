@@ -45,8 +45,8 @@ export interface PipelineHost extends PublishersHost {
   readonly conditions?:
     | {
         /**
-         * Decides compare-and-set conditions just before the root appends a batch. Returns the entries to append in
-         * place of the batch's first entries; the root calls again for the rest.
+         * Decides compare-and-set conditions and discards late MQTT messages, just before the root appends a batch.
+         * Returns the entries to append in place of the batch's first entries; the root calls again for the rest.
          */
         nextOf(run: EntryRun, firstTimestamp: number): EntryRun
         /**

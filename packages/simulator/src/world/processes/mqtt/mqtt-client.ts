@@ -186,6 +186,7 @@ export class MqttClient {
       this.#connection.endedBy ??= by
       this.#connection.lastHeardMs = this.#heardMs
     }
+    if (this.plan.givesUp === true) this.outbound.inFlight.clear()
     this.#connection = this.#dialler = undefined
     const { queue, random } = this.parts
     queue.after(awayMs, () => this.#dial(random.pick(this.plan.servers)))
