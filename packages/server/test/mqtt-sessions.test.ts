@@ -21,6 +21,7 @@ function projection(level = 7) {
   const table = new PersistentSessions(
     partial({
       platform,
+      options: {},
       log: { lastOf: (_epoch, within) => within },
       time: { nowMs: 0 },
       clusterLevel: { inLog: level },

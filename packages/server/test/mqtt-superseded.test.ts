@@ -1,5 +1,5 @@
 /** Which messages of a replaced MQTT connection a strict root discards, and that their server acknowledges none. */
-import { asPublisherId, EntryRun, ticksPerMs } from '@jwp/protocol'
+import { asPublisherId, EntryRun } from '@jwp/protocol'
 import test from 'ava'
 import { MessageCodec } from '#dist/core/broker/common/message-codec.js'
 import { LateMessages } from '#dist/core/broker/mqtt-sessions/late-messages.js'
@@ -18,43 +18,42 @@ function root() {
   const superseded = new SupersededConnections()
   const needs = { platform, persistent: { superseded }, strict: { promotedTerm: 1 }, outbox: { report() {} } }
   const late = new LateMessages(partial(needs))
-  const discards = (atMs: number, meta: object = { qos: 1, session: 'key', origin: [7, 1, 2] }) => {
+  const discards = (meta: object = { qos: 1, session: 'key', origin: [7, 1, 2] }) => {
     const body = codec.buildRaw({ username: 'lamp' }, Buffer.from('on'), meta)!
     const run = EntryRun.of({ publisher: home, n: 5, kind: 'activity', body, topic: 'state' })
-    return late.nextOf(run, atMs * ticksPerMs).kind === 'barrier'
+    return late.nextOf(run).kind === 'barrier'
   }
   return { superseded, discards }
 }
 
-test('a server has a second to log a replaced connection’s last messages, unless it is gone', (t) => {
+test('a replaced connection’s messages are discarded until its server has logged its end', (t) => {
   const { superseded, discards } = root()
-  superseded.takenOver('key', row, 0, false)
-  t.deepEqual([discards(999), discards(1_000)], [false, true])
-  superseded.gone(home, 500 * ticksPerMs)
-  t.true(discards(500))
+  t.false(discards())
+  superseded.takenOver('key', row)
+  t.true(discards())
   superseded.ended(home, 'key', 7)
-  t.false(discards(2_000))
+  t.false(discards())
 })
 
 test('wills, QoS 0 messages and the messages of other connections are kept', (t) => {
   const { superseded, discards } = root()
-  superseded.takenOver('key', row, 0, true)
-  t.true(discards(0, { qos: 2, session: 'key', origin: [7] }))
-  t.true(discards(0, { qos: 2, session: 'key', stamp: 7, receipt: [1, 2] }))
-  t.false(discards(0, { qos: 1, session: 'key', stamp: 7 }))
-  t.false(discards(0, { qos: 0, session: 'key', origin: [7] }))
-  t.false(discards(0, { qos: 2, session: 'key', origin: [8] }))
-  t.false(discards(0, { qos: 2, session: 'other', origin: [7] }))
+  superseded.takenOver('key', row)
+  t.true(discards({ qos: 2, session: 'key', origin: [7] }))
+  t.true(discards({ qos: 2, session: 'key', stamp: 7, receipt: [1, 2] }))
+  t.false(discards({ qos: 1, session: 'key', stamp: 7 }))
+  t.false(discards({ qos: 0, session: 'key', origin: [7] }))
+  t.false(discards({ qos: 2, session: 'key', origin: [8] }))
+  t.false(discards({ qos: 2, session: 'other', origin: [7] }))
 })
 
 test('a connection that the root has ended keeps its messages until its client connects again', (t) => {
   for (const rejoins of [false, true]) {
     const { superseded, discards } = root()
     superseded.lost('key', row)
-    t.false(discards(60_000))
+    t.false(discards())
     if (rejoins) superseded.rejoined(home, 'key')
-    superseded.connected('key', 0)
-    t.is(discards(60_000), !rejoins)
+    superseded.connected('key')
+    t.is(discards(), !rejoins)
   }
 })
 
@@ -62,7 +61,7 @@ test('a lost connection closes instead of rejoining if a newer one has come and 
   const verdict = (hasNewer: boolean, isAfterSnapshot: boolean) => {
     const superseded = new SupersededConnections()
     superseded.lost('key', row)
-    if (hasNewer) superseded.connected('key', 0)
+    if (hasNewer) superseded.connected('key')
     const needs = {
       ...{ persistent: { sessions: new Map(), superseded }, time: { nowMs: 0 } },
       ...{ sessionOperations: { committed: 0, add: () => ({ n: 1 }) }, levelGate: { open: () => undefined } },
@@ -78,7 +77,7 @@ test('a lost connection closes instead of rejoining if a newer one has come and 
 
 test('the list of replaced connections is bounded', (t) => {
   const superseded = new SupersededConnections()
-  for (let k = 0; k <= 50_000; k++) superseded.takenOver(`key-${k}`, row, 0, true)
+  for (let k = 0; k <= 50_000; k++) superseded.takenOver(`key-${k}`, row)
   t.deepEqual([superseded.has('key-0', 7), superseded.has('key-1', 7)], [false, true])
   for (let k = 0; k < 128; k++) superseded.heard(partial({ publisher: `server-${k}` }))
   t.is(superseded.at(home), undefined)

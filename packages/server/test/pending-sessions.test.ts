@@ -12,7 +12,9 @@ const epoch = asEpoch('1.a')
 
 function fixture() {
   const needs = { platform, time: { nowMs: 0 }, clusterLevel: { inLog: 7 }, onConnected: () => undefined }
-  const table = new PersistentSessions(partial({ ...needs, log: { lastOf: (_epoch, within) => within } }))
+  const table = new PersistentSessions(
+    partial({ ...needs, options: {}, log: { lastOf: (_epoch, within) => within } }),
+  )
   const filters = new PendingFilters()
   const sessions = new PendingSessions(table, filters)
   let index = 0

@@ -15,7 +15,7 @@ import { partial } from './support/partial.js'
 function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [number, string[]][] {
   const time = { nowMs: 0 }
   const persistent = new PersistentSessions(
-    partial({ platform, time, clusterLevel: { inLog: 7 }, onConnected: () => undefined }),
+    partial({ platform, time, options: {}, clusterLevel: { inLog: 7 }, onConnected: () => undefined }),
   )
   const log = (kind: 'session' | 'gone', value: object, n: number): void => {
     const body = platform.encodeUtf8(JSON.stringify(value))

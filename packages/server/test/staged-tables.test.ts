@@ -34,6 +34,7 @@ function sessionsWith(keys: string[]) {
   const table = new PersistentSessions(
     partial({
       platform,
+      options: {},
       log: { lastOf: (_epoch, within) => within },
       time: { nowMs: 0 },
       clusterLevel: { inLog: 7 },

@@ -51,7 +51,7 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
 function conditionsOf(broker: BrokerComponents): ReplicationHost['conditions'] {
   const [conditions, lateMessages] = [new Conditions(broker), new LateMessages(broker)]
   return {
-    nextOf: (run, now) => conditions.nextOf(lateMessages.nextOf(run, now), now),
+    nextOf: (run, now) => conditions.nextOf(lateMessages.nextOf(run), now),
     afterPromotion: (runs, isAnyCommitted) => conditions.afterPromotion(runs, isAnyCommitted),
   }
 }

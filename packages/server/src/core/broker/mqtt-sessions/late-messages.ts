@@ -3,7 +3,7 @@
  * client's next connection. They were never committed, so the client has no acknowledgement and either resends them or
  * has given them up. The root logs a no-op in their place, so that the other servers need not know the rule.
  */
-import { EntryRun, metaOf, type Timestamp } from '@jwp/protocol'
+import { EntryRun, metaOf } from '@jwp/protocol'
 import { stampOf } from '@jwp/protocol/internal'
 import type { CommonParts } from '../common/parts.js'
 import type { PersistentSessions } from './persistent-sessions.js'
@@ -21,16 +21,13 @@ export class LateMessages {
 
   constructor(private readonly needs: LateMessagesNeeds) {}
 
-  /**
-   * Returns the entries of a batch to log next: those before its first late message or, if it begins with one, a no-op.
-   * @param now the timestamp that the batch's first entry gets
-   */
-  nextOf(run: EntryRun, now: Timestamp): EntryRun {
+  /** Returns the entries of a batch to log next: those before its first late message, or a no-op in its place. */
+  nextOf(run: EntryRun): EntryRun {
     const connections = this.needs.persistent.superseded?.at(run.publisher)
     if (run.kind !== 'activity' || connections === undefined || connections.size === 0) return run
     for (let k = 0; k < run.count; k++) {
       const connection = this.#sourceOf(run.bodyAt(k), connections)
-      if (connection === undefined || !this.#isLate(connection, now + k)) continue
+      if (connection === undefined || !this.#isLate(connection)) continue
       if (k > 0) return run.slice(0, k)
       this.#report(connection)
       return EntryRun.of({ publisher: run.publisher, n: run.firstN, kind: 'barrier', body: nothing })
@@ -49,8 +46,8 @@ export class LateMessages {
   }
 
   /** A server that has been away since before a promotion may hold the only copy of acknowledged messages. */
-  #isLate({ from, term }: Superseded, now: Timestamp): boolean {
-    return now >= from && term >= (this.needs.strict?.promotedTerm ?? Infinity)
+  #isLate({ hasSuccessor, term }: Superseded): boolean {
+    return hasSuccessor && term >= (this.needs.strict?.promotedTerm ?? Infinity)
   }
 
   #report(connection: Superseded): void {

@@ -176,9 +176,8 @@ export class PersistentSessions extends SessionRows {
         this.#run(operation, { index, entry })
     } else if (entry.kind === 'gone') {
       const { server, connections } = bodyOf(entry, goneBodyShape, platform) ?? {}
-      if (server === undefined || connections !== undefined) return
-      this.superseded?.gone(server, entry.timestamp)
-      if (this.isOwnerServer(server)) this.set(index, '', ['g', server], index)
+      if (server !== undefined && connections === undefined && this.isOwnerServer(server))
+        this.set(index, '', ['g', server], index)
     } else if (entry.kind === 'retained') {
       // The other side's log has dropped this will, but it is still that side's retained message.
       const line = decodeChange(entry.body, platform)?.message?.line
@@ -323,10 +322,10 @@ export class PersistentSessions extends SessionRows {
     if (will !== undefined && before === undefined) this.onNewWill(key, will.topic)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['p'], { mark: index, acknowledged: [], assigned: [] })
-    this.superseded?.connected(key, entry.timestamp)
+    this.superseded?.connected(key)
     if (wasConnected) {
       const isLost = before.home !== entry.publisher && this.get('', 'g', before.home) !== undefined
-      if (before.home !== entry.publisher) this.superseded?.takenOver(key, before, entry.timestamp, isLost)
+      if (before.home !== entry.publisher) this.superseded?.takenOver(key, before)
       this.#announce(index, key, before, isLost ? 'server-lost' : 'taken-over', true)
     }
     this.#announce(index, key, this.sessions.get(key)!, undefined, true)

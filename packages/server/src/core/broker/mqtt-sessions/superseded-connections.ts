@@ -4,21 +4,9 @@
  *
  * Each server derives this from the entries that it applies. It is not replicated, so it needs no feature level.
  */
-import {
-  epochNumber,
-  ticksPerMs,
-  type Epoch,
-  type LogEntry,
-  type PublisherId,
-  type Timestamp,
-} from '@jwp/protocol'
+import { epochNumber, type Epoch, type LogEntry, type PublisherId } from '@jwp/protocol'
 import type { SessionRow } from './rows.js'
 
-/**
- * How long a server that has not been declared gone gets to log a connection's last messages. A client need not wait for
- * their acknowledgements before it disconnects and connects elsewhere.
- */
-const graceTicks = 1_000 * ticksPerMs
 /** A server that has died never logs the ends, so the longest silent servers are forgotten beyond these limits. */
 const [maxServers, maxConnections] = [128, 50_000]
 
@@ -27,8 +15,8 @@ export interface Superseded {
   readonly clientId: string
   /** The last term in which the connection's server was known to be in the cluster. */
   readonly term: number
-  /** From when its messages are late. Infinity if the root has ended it, and its client has not connected since. */
-  from: Timestamp
+  /** False if the root has ended the connection, and its client has not connected since. */
+  hasSuccessor: boolean
 }
 
 interface Server {
@@ -48,7 +36,7 @@ export class SupersededConnections {
   }
 
   has(key: string, stamp: number): boolean {
-    return this.#of(key).some((each) => each.stamp === stamp && each.from < Infinity)
+    return this.#of(key).some((each) => each.stamp === stamp && each.hasSuccessor)
   }
 
   /** Call for each `session` entry. */
@@ -60,30 +48,24 @@ export class SupersededConnections {
   }
 
   /** A connection at another server has taken over this row's session. */
-  takenOver(key: string, row: SessionRow, at: Timestamp, isServerGone: boolean): void {
-    this.#add(key, row, isServerGone ? at : at + graceTicks)
-  }
-
-  /** The server has been declared gone, which ends its time to log the last messages. */
-  gone(server: PublisherId, at: Timestamp): void {
-    for (const each of this.at(server)?.values() ?? [])
-      if (each.from < Infinity) each.from = Math.min(each.from, at)
+  takenOver(key: string, row: SessionRow): void {
+    this.#add(key, row, true)
   }
 
   /** The root has ended this row's connection, which may still be open. */
   lost(key: string, row: SessionRow): void {
-    this.#add(key, row, Infinity)
+    this.#add(key, row, false)
   }
 
   /** The session has a new connection. */
-  connected(key: string, at: Timestamp): void {
-    for (const each of this.#of(key)) if (each.from === Infinity) each.from = at
+  connected(key: string): void {
+    for (const each of this.#of(key)) each.hasSuccessor = true
   }
 
   /** A connection that the root had ended has turned out to be open. */
   rejoined(server: PublisherId, key: string): void {
     const connections = this.#servers.get(server)?.connections
-    if (connections?.get(key)?.from === Infinity) connections.delete(key)
+    if (connections?.get(key)?.hasSuccessor === false) connections.delete(key)
   }
 
   /** The server has logged the end of a connection, and so all of its messages. */
@@ -96,9 +78,14 @@ export class SupersededConnections {
     return [...this.#servers.values()].flatMap(({ connections }) => connections.get(key) ?? [])
   }
 
-  #add(key: string, { home, stamp, clientId }: SessionRow, from: Timestamp): void {
+  #add(key: string, { home, stamp, clientId }: SessionRow, hasSuccessor: boolean): void {
     const { epoch, connections } = this.#serverOf(home)
-    connections.set(key, { stamp, clientId, term: epoch === undefined ? 1 : epochNumber(epoch), from })
+    connections.set(key, {
+      stamp,
+      clientId,
+      term: epoch === undefined ? 1 : epochNumber(epoch),
+      hasSuccessor,
+    })
     let count = [...this.#servers.values()].reduce((sum, server) => sum + server.connections.size, 0)
     for (const server of this.#servers.values())
       for (const oldest of server.connections.keys()) {
