@@ -35,16 +35,21 @@ function run(server: string, faults: Fault[], script: Partial<Client>, qos: 1 | 
   }
   let world: World | undefined
   const warnings: string[] = []
+  let acknowledgedByServer = 0
   const { violations } = runPlan(plan, nodePlatform, (watched) => {
     world = watched
     return {
       serverReports: (_, report) => void (report.event === 'warning' && warnings.push(report.info)),
+      serverSendsMqtt({ options }, packets) {
+        if (options.address.name === server)
+          acknowledgedByServer += packets.filter(({ type }) => type === 'puback' || type === 'pubrec').length
+      },
     }
   })
   const named = (name: string) => world!.mqttClients.find(({ plan }) => plan.name === name)!
   const got = named('reader').inbound.delivered.map(({ text }) => text)
   const dropped = warnings.filter((info) => info.includes('late messages of the MQTT client "script"'))
-  return { violations, got, dropped, script: named('script') }
+  return { violations, got, dropped, acknowledgedByServer, script: named('script') }
 }
 
 const cut = (name: string, forMs: number): Fault => ({
@@ -80,6 +85,22 @@ for (const [outage, faultsAt] of Object.entries(outages))
           t.is(dropped.length, 1)
         }
       })
+
+test('a woken server acknowledges no discarded message of a connection whose DISCONNECT it still holds', (t) => {
+  const leaves: Fault = { kind: 'mqtt', atMs: 3_600, client: 'script', parts: 'disconnect', awayMs: 200 }
+  // One of these second pauses begins just as the root commits the no-ops, and so extends the hold past that commit.
+  for (let atMs = 12_280; atMs <= 12_360; atMs += 10) {
+    const again: Fault = { kind: 'pause', atMs, forMs: 3_000, target: { part: 'named', name: 's2' } }
+    const faults = [...outages['a pause']!('s2'), leaves, again]
+    const { violations, got, dropped, acknowledgedByServer, script } = run('s2', faults, {}, 1)
+    t.deepEqual([violations, dropped.length], [[], 1])
+    const delivered = script.outbound.all.findIndex(({ text }) => !got.includes(text))
+    t.true(
+      acknowledgedByServer > 0 && acknowledgedByServer <= delivered,
+      `${acknowledgedByServer} of ${delivered}`,
+    )
+  }
+})
 
 test('a late message is delivered if its client has not connected again', (t) => {
   const faults = [...outages['a restart']!('s2'), away(3_100, 10_500)]

@@ -268,6 +268,11 @@ export class Connection implements Requester {
     return verdict === 'open'
   }
 
+  /** Call instead of `checkHolder` if the connection must stay open: a strict root may discard its messages. */
+  dropUncertainReplies(): void {
+    if (this.needs.options.strict !== undefined) this.#receiving?.replies.retain(() => false)
+  }
+
   close(why?: Rejection, cause: Cause = why === undefined ? {} : causeOfRejection(why)): void {
     if (why !== undefined) this.#sendRejection(why)
     this.#hasSentRejection = true

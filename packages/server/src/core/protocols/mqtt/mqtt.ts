@@ -427,8 +427,9 @@ export class Mqtt implements Adapter {
     this.#changedKeys.clear()
     for (const key of keys)
       for (const connection of this.#byKey.get(key) ?? []) {
-        if (this.#staleInput.isEnding(connection) || connection.checkHolder(isAfterSnapshot))
-          this.#changedKeys.add(key)
+        const isEnding = this.#staleInput.isEnding(connection)
+        if (isEnding) connection.dropUncertainReplies()
+        if (isEnding || connection.checkHolder(isAfterSnapshot)) this.#changedKeys.add(key)
         else if (this.#needs.persistent.get(key, 'p')?.follows !== true) this.#progress.renew(connection)
       }
   }
