@@ -9,8 +9,8 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: a strict root logs the late messages of a connection that was taken over',
     file: 'server/dist/core/broker/mqtt-sessions/late-messages.js',
-    from: 'return hasSuccessor &&',
-    to: 'return false &&',
+    from: 'return connection.isOvertaken',
+    to: 'return false',
     breaks: 'MQTT keeps sender order',
     in: 'strict-mqtt',
   },

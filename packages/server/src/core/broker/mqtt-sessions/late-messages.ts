@@ -1,15 +1,15 @@
 /**
- * In strict mode, the root discards the QoS 1 and 2 messages of a superseded connection, which would follow those of the
+ * In strict mode, the root discards the QoS 1 and 2 messages of a superseded connection, if they would follow one of the
  * client's next connection. They were never committed, so the client has no acknowledgement and either resends them or
  * has given them up. The root logs a no-op in their place, so that the other servers need not know the rule.
  */
-import { EntryRun, metaOf } from '@jwp/protocol'
+import { EntryRun, metaOf, type Epoch, type LogIndex } from '@jwp/protocol'
 import { stampOf } from '@jwp/protocol/internal'
 import type { CommonParts } from '../common/parts.js'
 import type { PersistentSessions } from './persistent-sessions.js'
 import type { Superseded } from './superseded-connections.js'
 
-export interface LateMessagesNeeds extends Pick<CommonParts, 'outbox' | 'platform'> {
+export interface LateMessagesNeeds extends Pick<CommonParts, 'commit' | 'log' | 'outbox' | 'platform'> {
   readonly persistent: Pick<PersistentSessions, 'superseded'>
   readonly strict?: { readonly promotedTerm: number | undefined } | undefined
 }
@@ -18,6 +18,7 @@ const nothing = new Uint8Array(0)
 
 export class LateMessages {
   readonly #reported = new WeakSet<Superseded>()
+  #scanned: readonly [Epoch | undefined, LogIndex] = [undefined, 0]
 
   constructor(private readonly needs: LateMessagesNeeds) {}
 
@@ -45,9 +46,20 @@ export class LateMessages {
     return qos > 0 && !isWill && connection?.stamp === stamp ? connection : undefined
   }
 
-  /** A server that has been away since before a promotion may hold the only copy of acknowledged messages. */
-  #isLate({ hasSuccessor, term }: Superseded): boolean {
-    return hasSuccessor && term >= (this.needs.strict?.promotedTerm ?? Infinity)
+  #isLate(connection: Superseded): boolean {
+    // A server that has been away since before a promotion may hold the only copy of acknowledged messages.
+    if (connection.term < (this.needs.strict?.promotedTerm ?? Infinity)) return false
+    if (!connection.isOvertaken) this.#scanUnapplied()
+    return connection.isOvertaken
+  }
+
+  #scanUnapplied(): void {
+    const { commit, log, persistent } = this.needs
+    const [epoch, upTo] = this.#scanned
+    const after = Math.max(commit.applied, epoch === log.lastEpoch ? upTo : 0)
+    for (const run of log.runsBetween(after + 1, log.last))
+      if (run.kind === 'activity') persistent.superseded!.published(run)
+    this.#scanned = [log.lastEpoch, log.last]
   }
 
   #report(connection: Superseded): void {

@@ -96,7 +96,7 @@ export class PersistentSessions extends SessionRows {
 
   constructor(private readonly needs: PersistentSessionsNeeds) {
     super()
-    this.superseded = needs.options.strict && new SupersededConnections()
+    this.superseded = needs.options.strict && new SupersededConnections(needs.platform)
   }
 
   /** The servers that hold sessions and have not been declared gone. */
@@ -138,6 +138,7 @@ export class PersistentSessions extends SessionRows {
    * level 7, a QoS 1 message need not, so all messages are checked while any session may have resent some.
    */
   applyActivities(run: LogRun, first: LogIndex): void {
+    this.superseded?.published(run)
     const checksAll = this.expectsResends && this.#isLevelSeven
     for (let k = 0; k < run.count; k = checksAll ? k + 1 : uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
@@ -266,7 +267,7 @@ export class PersistentSessions extends SessionRows {
         return
       case 'lose':
         if (!(isHolder && row.endedAt === undefined && operation.term === entry.epoch)) return
-        this.superseded?.lost(key, row)
+        this.superseded?.add(key, row)
         this.onLost(key, stamp)
         return this.#end(at, key, { ...row, previous: stamp }, 'server-lost')
       case 'expire':
@@ -322,10 +323,10 @@ export class PersistentSessions extends SessionRows {
     if (will !== undefined && before === undefined) this.onNewWill(key, will.topic)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['p'], { mark: index, acknowledged: [], assigned: [] })
-    this.superseded?.connected(key)
+    if (wasConnected && before.home !== entry.publisher) this.superseded?.add(key, before)
+    this.superseded?.connected(key, stamp)
     if (wasConnected) {
       const isLost = before.home !== entry.publisher && this.get('', 'g', before.home) !== undefined
-      if (before.home !== entry.publisher) this.superseded?.takenOver(key, before)
       this.#announce(index, key, before, isLost ? 'server-lost' : 'taken-over', true)
     }
     this.#announce(index, key, this.sessions.get(key)!, undefined, true)

@@ -4,7 +4,9 @@
  *
  * Each server derives this from the entries that it applies. It is not replicated, so it needs no feature level.
  */
-import { epochNumber, type Epoch, type LogEntry, type PublisherId } from '@jwp/protocol'
+import { epochNumber, metaOf, type Epoch, type LogEntry, type LogRun, type PublisherId } from '@jwp/protocol'
+import { stampOf } from '@jwp/protocol/internal'
+import type { CommonParts } from '../common/parts.js'
 import type { SessionRow } from './rows.js'
 
 /** A server that has died never logs the ends, so the longest silent servers are forgotten beyond these limits. */
@@ -15,8 +17,10 @@ export interface Superseded {
   readonly clientId: string
   /** The last term in which the connection's server was known to be in the cluster. */
   readonly term: number
-  /** False if the root has ended the connection, and its client has not connected since. */
-  hasSuccessor: boolean
+  /** The stamp of the client's next connection. */
+  successor: number | undefined
+  /** Whether the log may hold a message from one of the client's later connections. */
+  isOvertaken: boolean
 }
 
 interface Server {
@@ -29,6 +33,10 @@ interface Server {
 export class SupersededConnections {
   /** The longest silent server comes first. */
   readonly #servers = new Map<PublisherId, Server>()
+  /** The connections whose successor has not published yet, by its stamp and their session. */
+  readonly #watched = new Map<number, Map<string, Superseded>>()
+
+  constructor(private readonly platform: CommonParts['platform']) {}
 
   /** This server's superseded connections, by session. */
   at(server: PublisherId): ReadonlyMap<string, Superseded> | undefined {
@@ -36,7 +44,7 @@ export class SupersededConnections {
   }
 
   has(key: string, stamp: number): boolean {
-    return this.#of(key).some((each) => each.stamp === stamp && each.hasSuccessor)
+    return this.#of(key).some((each) => each.stamp === stamp && each.successor !== undefined)
   }
 
   /** Call for each `session` entry. */
@@ -47,57 +55,82 @@ export class SupersededConnections {
     this.#servers.set(publisher, server)
   }
 
-  /** A connection at another server has taken over this row's session. */
-  takenOver(key: string, row: SessionRow): void {
-    this.#add(key, row, true)
+  /** This row's connection, which may still be open, was taken over at another server or ended by the root. */
+  add(key: string, { home, stamp, clientId }: SessionRow): void {
+    const server = this.#serverOf(home)
+    const term = server.epoch === undefined ? 1 : epochNumber(server.epoch)
+    this.#remove(server, key)
+    server.connections.set(key, { stamp, clientId, term, successor: undefined, isOvertaken: false })
+    let count = [...this.#servers.values()].reduce((sum, { connections }) => sum + connections.size, 0)
+    for (const each of this.#servers.values())
+      for (const oldest of each.connections.keys()) {
+        if (count-- <= maxConnections) return
+        this.#remove(each, oldest)
+      }
   }
 
-  /** The root has ended this row's connection, which may still be open. */
-  lost(key: string, row: SessionRow): void {
-    this.#add(key, row, false)
+  /** The session has a new connection. Only one successor is watched, so a further one counts as a message. */
+  connected(key: string, stamp: number): void {
+    for (const each of this.#of(key))
+      if (each.successor !== undefined) this.#overtake(key, each)
+      else {
+        each.successor = stamp
+        this.#watched.set(stamp, (this.#watched.get(stamp) ?? new Map<string, Superseded>()).set(key, each))
+      }
   }
 
-  /** The session has a new connection. */
-  connected(key: string): void {
-    for (const each of this.#of(key)) each.hasSuccessor = true
+  /** Call for the messages in the log. */
+  published(run: LogRun): void {
+    for (let k = 0; k < run.count && this.#watched.size > 0; k++) {
+      const body = run.bodyAt(k)
+      const sessions = this.#watched.get(stampOf(body))
+      if (sessions === undefined) continue
+      const { session = '' } = metaOf(body, this.platform)
+      const connection = sessions.get(session)
+      if (connection !== undefined) this.#overtake(session, connection)
+    }
   }
 
   /** A connection that the root had ended has turned out to be open. */
-  rejoined(server: PublisherId, key: string): void {
-    const connections = this.#servers.get(server)?.connections
-    if (connections?.get(key)?.hasSuccessor === false) connections.delete(key)
+  rejoined(publisher: PublisherId, key: string): void {
+    const server = this.#servers.get(publisher)
+    if (server !== undefined && server.connections.get(key)?.successor === undefined)
+      this.#remove(server, key)
   }
 
   /** The server has logged the end of a connection, and so all of its messages. */
-  ended(server: PublisherId, key: string, stamp: number): void {
-    const connections = this.#servers.get(server)?.connections
-    if (connections?.get(key)?.stamp === stamp) connections.delete(key)
+  ended(publisher: PublisherId, key: string, stamp: number): void {
+    const server = this.#servers.get(publisher)
+    if (server?.connections.get(key)?.stamp === stamp) this.#remove(server, key)
   }
 
   #of(key: string): Superseded[] {
     return [...this.#servers.values()].flatMap(({ connections }) => connections.get(key) ?? [])
   }
 
-  #add(key: string, { home, stamp, clientId }: SessionRow, hasSuccessor: boolean): void {
-    const { epoch, connections } = this.#serverOf(home)
-    connections.set(key, {
-      stamp,
-      clientId,
-      term: epoch === undefined ? 1 : epochNumber(epoch),
-      hasSuccessor,
-    })
-    let count = [...this.#servers.values()].reduce((sum, server) => sum + server.connections.size, 0)
-    for (const server of this.#servers.values())
-      for (const oldest of server.connections.keys()) {
-        if (count-- <= maxConnections) return
-        server.connections.delete(oldest)
-      }
+  #overtake(key: string, connection: Superseded): void {
+    connection.isOvertaken = true
+    this.#unwatch(key, connection)
+  }
+
+  #remove({ connections }: Server, key: string): void {
+    const connection = connections.get(key)
+    if (connection !== undefined) this.#unwatch(key, connection)
+    connections.delete(key)
+  }
+
+  #unwatch(key: string, { successor = 0 }: Superseded): void {
+    const sessions = this.#watched.get(successor)
+    if (sessions?.delete(key) === true && sessions.size === 0) this.#watched.delete(successor)
   }
 
   #serverOf(publisher: PublisherId): Server {
     const server = this.#servers.get(publisher) ?? { connections: new Map() }
-    if (this.#servers.set(publisher, server).size > maxServers)
-      this.#servers.delete(this.#servers.keys().next().value!)
+    if (this.#servers.set(publisher, server).size > maxServers) {
+      const [name, oldest] = this.#servers.entries().next().value!
+      for (const key of oldest.connections.keys()) this.#remove(oldest, key)
+      this.#servers.delete(name)
+    }
     return server
   }
 }
