@@ -92,6 +92,7 @@ const idle = {
   'server/dist/core/broker/history/dropped-backlogs': 'DroppedBacklogs',
   'server/dist/core/broker/mqtt-sessions/isolation': 'Isolation',
   'server/dist/core/broker/mqtt-sessions/earlier-wills': 'EarlierWills',
+  'server/dist/core/broker/mqtt-sessions/late-messages': 'LateMessages',
 }
 const usageFile = '../server/dist/core/broker/quotas/usage.js'
 const voidsFile = '../server/dist/core/broker/common/voids.js'

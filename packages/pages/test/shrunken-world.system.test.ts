@@ -23,8 +23,9 @@ const acts: readonly Act[] = [
 for (const scene of [
   { ...defaultScene, acts },
   { ...defaultScene, seed: 2, servers: 15 },
+  { ...defaultScene, servers: 3, isStrict: true, acts: acts.slice(2, 6) },
 ])
-  test(`the minified playground simulates ${scene.servers} servers exactly as the full code does`, async (t) => {
+  test(`the minified playground simulates ${scene.servers} servers${scene.isStrict ? ' in strict mode' : ''} exactly as the full code does`, async (t) => {
     const { picture, closer } = await seenInThePage(scene, { atMs: endMs, closer: 'b' })
     const world = new PlayWorld(scene, nodePlatform)
     world.advanceTo(endMs)
