@@ -21,7 +21,13 @@ import {
   readUtf8ClientLine,
 } from './parse-json.js'
 import { sliceBytes, SlicedOutput } from './sliced-output.js'
-import { certificateOf, hostOf, reachedAtOf, type PeerCertificate } from './socket-facts.js'
+import {
+  certificateOf,
+  hostOf,
+  isFromThisMachine,
+  reachedAtOf,
+  type PeerCertificate,
+} from './socket-facts.js'
 import type { TurnReader, TurnShare } from './turn-share.js'
 import { WriteUtfSplitter } from './write-utf-splitter.js'
 
@@ -50,6 +56,8 @@ export interface LineConnectionOptions {
   readonly lingerMs?: number
   /** An outer framing, such as WebSocket. Default: none. */
   readonly framing?: LineFraming | undefined
+  /** An HTTP proxy has forwarded the connection. Default: false. */
+  readonly isForwarded?: boolean
   /** The scheduler that shares event-loop time between connections. Without it, input is handled immediately. */
   readonly turns?: TurnShare | undefined
   /**
@@ -109,6 +117,8 @@ export class LineConnection implements TurnReader {
   onDrained: (() => void) | undefined
   readonly dialect: LineConnectionOptions['dialect']
   readonly remoteHost: string
+  /** The peer is on another machine, or behind a proxy. */
+  readonly isRemote: boolean
   /** The local address to which the peer connected. */
   readonly reachedAt: string
   readonly certificate: PeerCertificate | undefined
@@ -153,6 +163,7 @@ export class LineConnection implements TurnReader {
     this.#socket = socket
     this.dialect = options.dialect
     this.remoteHost = hostOf(socket)
+    this.isRemote = options.isForwarded === true || !isFromThisMachine(socket)
     this.reachedAt = reachedAtOf(socket)
     this.certificate = certificateOf(socket)
     const limit = options.maxLineBytes ?? maxLineBytes

@@ -1,6 +1,7 @@
 /** Opens a socket to another process, plain or with TLS. */
 import { isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { isLoopbackHost } from '@jwp/protocol'
 import type { DialTarget } from './dial-failure.js'
 import { hostNames, type Resolution } from './host-names.js'
 import { raceAddresses } from './race-addresses.js'
@@ -17,10 +18,16 @@ export interface SocketOutcome {
   onFailure(error: Error | undefined): void
 }
 
+/** A peer on loopback would take a connection from one of the machine's network addresses for a remote one. */
+function sourceFor(host: string, from: string | undefined): string | undefined {
+  return from !== undefined && isLoopbackHost(host) && !isLoopbackHost(from) ? undefined : from
+}
+
 /** Neither outcome is called after `cancel`, nor before this function has returned. */
 export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel(): void } {
-  const { port, from, tls, protocol } = target
+  const { port, tls, protocol } = target
   const host = target.host.replace(/^\[(.*)\]$/, '$1')
+  const from = sourceFor(host, target.from)
   const local = from === undefined ? {} : { localAddress: from }
   let isOver = false
   let cancel = (): void => undefined

@@ -24,7 +24,7 @@ export const endpointOf = (address: Address): Endpoint => ({ hostname: address.h
 
 export function isLoopbackHost(host: string): boolean {
   const bare = host.replace(/^\[|\]$/g, '').toLowerCase()
-  return bare === 'localhost' || bare === '::1' || /^(::ffff:)?127\./.test(bare)
+  return bare === 'localhost' || bare === '::1' || /^(::ffff:)?127(\.\d+)+$/.test(bare)
 }
 
 /**

@@ -1,7 +1,6 @@
 /** Restricts HTTP paths to programs of this machine, and to requests with the token. */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { isIP } from 'node:net'
 import { isFromThisMachine } from '@jwp/lines'
 import { isLoopbackHost } from '@jwp/protocol'
 
@@ -38,18 +37,20 @@ export function whyNoAccess(request: IncomingMessage, options: HttpAccessOptions
   // Guards against DNS rebinding by a page in a local browser.
   if (!isOwnName(request.headers.host, options.ownHosts()))
     return `access under another host name ${bringToken}`
-  if (forwardingHeaders.some((name) => request.headers[name] !== undefined))
-    return `access through a proxy ${bringToken}`
+  if (isForwarded(request)) return `access through a proxy ${bringToken}`
   return undefined
 }
 
-export function hasPassedProxy(
-  { headers, socket }: IncomingMessage,
-  ownPorts: readonly (number | undefined)[],
-): boolean {
+/** Whether a proxy says that it has forwarded the request, which may then come from anywhere. */
+export function isForwarded({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
+  return forwardingHeaders.some((name) => headers[name] !== undefined)
+}
+
+export function hasPassedProxy(request: IncomingMessage, ownPorts: readonly (number | undefined)[]): boolean {
+  const { headers, socket } = request
   const defaultPort = (socket as { encrypted?: boolean }).encrypted === true ? 443 : 80
   const port = Number(/:(\d+)$/.exec(headers.host ?? '')?.[1] ?? defaultPort)
-  return !ownPorts.includes(port) || forwardingHeaders.some((name) => headers[name] !== undefined)
+  return !ownPorts.includes(port) || isForwarded(request)
 }
 
 /** The request's bearer token, if it has one. */
@@ -60,9 +61,7 @@ export const bearerOf = ({ headers }: IncomingMessage): string | undefined =>
 function isOwnName(given: string | undefined, ownHosts: readonly (string | undefined)[]): boolean {
   if (given === undefined) return true
   const host = hostWithoutPort(given)
-  // Check `isIP`, because a DNS name may also start with `127.`.
-  const isThisMachine = host === 'localhost' || (isIP(host) !== 0 && isLoopbackHost(host))
-  return isThisMachine || ownHosts.some((own) => own?.toLowerCase() === host)
+  return isLoopbackHost(host) || ownHosts.some((own) => own?.toLowerCase() === host)
 }
 
 /** The host of a Host header, in lower case and without port or brackets. */

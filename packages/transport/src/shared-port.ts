@@ -3,7 +3,6 @@
  * handler.
  */
 import type { X509Certificate } from 'node:crypto'
-import { once } from 'node:events'
 import {
   createServer as createHttpServer,
   type IncomingMessage,
@@ -26,9 +25,10 @@ import { acceptLink } from './accept-link.js'
 import type { AddressRanges } from './address-ranges.js'
 import type { AdmissionLimits } from './admission.js'
 import type { Dialect } from './first-bytes.js'
-import { hasPassedProxy } from './http-access.js'
+import { hasPassedProxy, isForwarded } from './http-access.js'
 import { failRequest, HttpGate } from './http-gate.js'
 import type { Link, LinkLimits } from './link.js'
+import { listenOnAll, type ListenHosts } from './listen-hosts.js'
 import { defaultLinkLimits } from './net-link.js'
 import { PortAdmission } from './port-admission.js'
 import { ProtocolDetection } from './protocol-detection.js'
@@ -82,8 +82,8 @@ export interface SharedPortHandlers {
 }
 
 export interface SharedPortOptions {
-  /** Address to listen on; all by default. */
-  readonly host?: string | undefined
+  /** The address or addresses to listen on (see `listenHostsOf`); all by default. */
+  readonly host?: string | ListenHosts
   /** 0: any free port. */
   readonly port: number
   /** An additional port that serves the same protocols. */
@@ -223,11 +223,10 @@ export class SharedPort {
 
   async #listen(port: number): Promise<void> {
     const { host } = this.#options
-    const server = createServer(socketOptions, (socket) => this.#accept(socket))
-    // The system caps the backlog. With Node's 511, a fleet that reconnects at once waits for TCP's retransmissions.
-    await once(server.listen({ port, backlog: 65_535, ...(host === undefined ? {} : { host }) }), 'listening')
+    const create = (): Server => createServer(socketOptions, (socket) => this.#accept(socket))
+    const servers = await listenOnAll(typeof host === 'string' ? [host] : host, port, create)
     // Later errors (too many open files) concern single connections, not the port.
-    this.#servers.push(server.on('error', () => undefined))
+    for (const server of servers) this.#servers.push(server.on('error', () => undefined))
   }
 
   get port(): number {
@@ -389,7 +388,7 @@ export class SharedPort {
 
   #takeClient(
     socket: Socket,
-    options: Pick<LineConnectionOptions, 'dialect' | 'framing'>,
+    options: Pick<LineConnectionOptions, 'dialect' | 'framing' | 'isForwarded'>,
     isProxied = false,
   ): void {
     socket.on('close', this.#admission.clientLeft)
@@ -438,7 +437,7 @@ export class SharedPort {
         : new WebSocketFraming(socket, this.#binaryFrame, maxMqttMessageBytes)
     this.#takeClient(
       socket,
-      { dialect: mqtt === undefined ? 'lines' : 'mqtt', framing },
+      { dialect: mqtt === undefined ? 'lines' : 'mqtt', framing, isForwarded: isForwarded(request) },
       hasPassedProxy(request, [socket.localPort, this.#options.advertisedPort]),
     )
   }
