@@ -49,6 +49,7 @@ export { depthOf } from './json-depth.js'
 export { levelSix } from './level-six.js'
 export { skippedTopicListShape, type SkippedTopicList, type TopicNames } from './skipped-topics.js'
 export { levelSeven } from './level-seven.js'
+export { levelEight } from './level-eight.js'
 export {
   decodeProperties,
   encodeProperties,

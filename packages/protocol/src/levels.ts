@@ -10,7 +10,7 @@ import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
 /** The newest feature level that this release supports. Raise it whenever older releases would misread new entries. */
-export const newestLevel = 7
+export const newestLevel = 8
 
 /**
  * The feature level that introduced each entry kind.
@@ -18,7 +18,7 @@ export const newestLevel = 7
  * - 2: `level`, `account`.
  * - 3: `cursor`, `policy`, `purge`, `retained`, `session`, `group`.
  * - 4: `rule`.
- * - 5 to 7: none, but new operations and fields in existing kinds.
+ * - 5 to 8: none, but new operations and fields in existing kinds.
  */
 export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   activity: 1,

@@ -18,7 +18,7 @@ export const clockProtocolVersions: VersionRange = [1, 2]
 export const versionsWithLevels: VersionRange = [3, serverProtocolVersions[1]]
 
 /** The release's version. A test checks that it matches the packages' versions. */
-export const softwareVersion = '0.4.0'
+export const softwareVersion = '0.5.0'
 
 /** The highest version in both ranges, or undefined if they do not overlap. */
 export function highestInCommon(ours: VersionRange, theirs: VersionRange): number | undefined {

@@ -49,9 +49,9 @@ test("a backup's contents can be inspected, and a server of any name can start f
 
 test('each feature level from 4 on has its own backup format version, even for a backup without history', async (t) => {
   const formatAt = (log: number): number =>
-    aboutBackupOf({ ...makeCore().status(), levels: { log, speaks: 7 } }, { retainedTopics: 0 }, 0).protocol
-  t.deepEqual([1, 3, 4, 5, 6, 7].map(formatAt), [3, 3, 5, 6, 7, 8])
-  for (const protocol of [5, 6, 7, 8]) {
+    aboutBackupOf({ ...makeCore().status(), levels: { log, speaks: 8 } }, { retainedTopics: 0 }, 0).protocol
+  t.deepEqual([1, 3, 4, 5, 6, 7, 8].map(formatAt), [3, 3, 5, 6, 7, 8, 9])
+  for (const protocol of [5, 6, 7, 8, 9]) {
     const folder = folderFor(t)
     const path = await backupIn(folder, { protocol })
     const { about, entries, history } = await checkBackup(path)
@@ -88,7 +88,7 @@ test('a file that is not a backup, or comes from a newer version, is refused wit
     await t.throwsAsync(checkBackup(other), { message: /other is not a JWP backup/ })
   }
   await t.throwsAsync(checkBackup(join(folder, 'none')), { message: /^file not found/ })
-  const path = await backupIn(folder, { protocol: 9, software: '99.0.0' })
+  const path = await backupIn(folder, { protocol: 10, software: '99.0.0' })
   await t.throwsAsync(checkBackup(path), { message: /written by a newer version of JWP \(99.0.0\)/ })
 })
 
