@@ -19,6 +19,8 @@ export interface Manifest {
   readonly confirmed: number
   /** Activities that were in the outbound queue, since the root was stalled. */
   readonly queued: readonly object[]
+  /** The servers ran with `--strict`, and `clock.json.cluster` is their record. */
+  readonly isStrict?: boolean
   /** There is a retained message on `lamp`, and an ACL that denies publishing on `secret/#`. */
   readonly hasTopics: boolean
   /** The feature level is 2, `ann` has changed her password, `mallory` is banned, and `ann`'s phone has durable mail. */

@@ -1,7 +1,7 @@
 /**
- * Configuration, ACL and policy files of each release keep their meaning. The release shipped `server.yaml` and
- * `clock.yaml`, exported `acl.yaml` and `retention.yaml`, and accepted `value-types.yaml` and
- * `limits.txt`. Its `jwp context` wrote `contexts.json`.
+ * Configuration, ACL and policy files of each release keep their meaning. The release shipped or documented
+ * `server.yaml` and `clock.yaml`, exported `acl.yaml` and `retention.yaml`, and accepted `value-types.yaml`,
+ * `replicated-clock.yaml` and `limits.txt`. Its `jwp context` wrote `contexts.json`.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,23 +9,10 @@ import test, { type ExecutionContext } from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 import { fixtures } from './fixture.js'
 import type { Operate } from './level-3.js'
+import { settingsOf } from './settings.js'
 
 const fileOf = (name: string, release = 'fde71e2d'): string =>
   join(fixtures, `operator-files-${release}`, name)
-
-/** The settings that come from files. */
-async function settingsOf(t: ExecutionContext, ...argv: string[]): Promise<object> {
-  const command = new RealCluster(t).start('check', 0, ['config', 'check', ...argv, '--json'], {
-    JWP_SECRET: 'a secret of the cluster',
-  })
-  t.is(await command.ended, 0, command.printed())
-  const { settings } = JSON.parse(command.printed()) as {
-    settings: { key: string; value: string; source: string }[]
-  }
-  return Object.fromEntries(
-    settings.filter(({ source }) => source === 'file').map(({ key, value }) => [key, value]),
-  )
-}
 
 async function operatorOfNewServer(t: ExecutionContext): Promise<Operate> {
   const cluster = new RealCluster(t)
@@ -138,4 +125,47 @@ test('the contexts file of release 806bf182 leads operators and clients to their
   t.regex(await jwp('users', 'add', 'zoë', '--new-secret', 'correct horse'), /^using the context staging$/m)
   await jwp('pub', 'lamp', '{"is":"on"}', '--retain')
   t.regex(await jwp('get', 'lamp', '--json'), /zoë/)
+})
+
+test('the configuration files of release 1e06946f give the same settings', async (t) => {
+  t.deepEqual(await settingsOf(t, 'clock', fileOf('clock.yaml', '1e06946f')), { data: '/var/lib/jwp-clock' })
+  t.deepEqual(await settingsOf(t, 'clock', fileOf('replicated-clock.yaml', '1e06946f')), {
+    lp: '3779',
+    lh: '10.0.0.1',
+    advertise: 'alpha.lan:3779',
+    peers: 'http://etcd1.lan:2379,http://etcd2.lan:2379',
+    lease: '2s',
+  })
+  t.deepEqual(await settingsOf(t, fileOf('server.yaml', '1e06946f')), {
+    lp: '3781',
+    lh: 'alpha',
+    peers: 'alpha:3781,beta:3781,gamma:3781',
+    clock: 'alpha:3779',
+    data: '/var/lib/jwp-server',
+  })
+})
+
+test('the ACL and policy files of release 1e06946f give the same rules', async (t) => {
+  const jwp = await operatorOfNewServer(t)
+  await jwp('access', 'apply', fileOf('acl.yaml', '1e06946f'))
+  t.deepEqual((await jwp('access', 'list')).trim().split('\n').sort(), [
+    'allow group workers --who user:backend',
+    'allow publish dev/{user}/# --who users',
+    'deny subscribe admin/# --who anonymous',
+  ])
+  await jwp('retention', 'apply', fileOf('retention.yaml', '1e06946f'))
+  const policies = await jwp('retention', 'list')
+  t.regex(policies, /^dev\/\+\/state +- +100 +-$/m)
+  t.regex(policies, /^orders\/# +7d +- +1GiB$/m)
+})
+
+test('the contexts that "jwp init" of release 1e06946f saved are listed unchanged', async (t) => {
+  const environment = { JWP_CONTEXTS_FILE: fileOf('contexts.json', '1e06946f'), JWP_CONTEXT: '' }
+  const command = new RealCluster(t).start('context', 0, ['context', 'list'], environment)
+  t.is(await command.ended, 0, command.printed())
+  t.deepEqual(command.printed().replaceAll('/home/ann/jwp/', '').trimEnd().split('\n').slice(1), [
+    '* systemd     jwp.example:3780 --tls-ca systemd/ca.crt --operator-token-file systemd/secrets/operator-token',
+    '  compose     alpha:3781 --tls-ca compose/ca.crt --operator-token-file compose/secrets/operator-token',
+    '  kubernetes  localhost:3781 --tls-ca kubernetes/ca.crt --operator-token-file kubernetes/secrets/operator-token',
+  ])
 })

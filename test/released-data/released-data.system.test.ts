@@ -2,6 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@jwp/client'
+import type { ClusterRecord } from '@jwp/protocol/internal'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { Content } from './content.js'
@@ -19,6 +20,7 @@ for (const name of [
   'format-9-and-backup-6',
   'format-10-and-backup-7',
   'format-11-and-backup-8',
+  'format-11-strict',
 ])
   test.serial(`the data folders of ${name} open with all their content`, async (t) => {
     const fixture = new Unpacked(t, name)
@@ -34,16 +36,35 @@ for (const [name, protocol] of [
   ['format-9-and-backup-6', 6],
   ['format-10-and-backup-7', 7],
   ['format-11-and-backup-8', 8],
+  ['format-11-strict', 8],
 ] as const)
-  test.serial(`a backup in format version ${protocol} is restored with all its content`, async (t) => {
-    const fixture = new Unpacked(t, name)
-    const [backup, folder] = [join(fixture.cluster.folder, 'backup'), fixture.folderOf('r')]
-    t.regex(readFileSync(backup, 'latin1'), new RegExp(`^JWP backup {"protocol":${protocol},`))
-    t.regex(await fixture.jwp('restore', backup, '--data', folder), /^0 /)
-    await fixture.cluster.startClock()
-    await fixture.start('r')
-    await new Content(t, fixture, ['r']).assertBackup()
-  })
+  test.serial(
+    `the backup of ${name}, in format version ${protocol}, is restored with all its content`,
+    async (t) => {
+      const fixture = new Unpacked(t, name)
+      const [backup, folder] = [join(fixture.cluster.folder, 'backup'), fixture.folderOf('r')]
+      t.regex(readFileSync(backup, 'latin1'), new RegExp(`^JWP backup {"protocol":${protocol},`))
+      t.regex(await fixture.jwp('restore', backup, '--data', folder), /^0 /)
+      await fixture.cluster.startClock()
+      await fixture.start('r')
+      await new Content(t, fixture, ['r']).assertBackup()
+    },
+  )
+
+test.serial('a strict cluster continues the record that its clock stored, without a promotion', async (t) => {
+  const fixture = new Unpacked(t, 'format-11-strict')
+  const file = join(fixture.cluster.folder, 'clock.json.cluster')
+  const stored = (): ClusterRecord =>
+    (JSON.parse(readFileSync(file, 'utf8')) as { record: ClusterRecord }).record
+  const released = stored()
+  await fixture.startAll()
+  await eventually('the server that lagged is a member again', () => stored().members.length === 3)
+  const { cluster, promotedTerm, term, root, members } = stored()
+  t.like(released, { cluster, promotedTerm })
+  t.true(term > released.term)
+  t.true(released.members.includes(root.member))
+  t.true(released.members.every((member) => members.includes(member)))
+})
 
 test.serial(
   'a backup is restored into a mount point with a dot and a space, named through a symlink',

@@ -1,6 +1,7 @@
 /** A fixture in a temporary folder, and this checkout's servers running on it. */
 import { join } from 'node:path'
 import { asServerName, type Address } from '@jwp/protocol'
+import { eventually } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
 import type * as RecordModule from '../../packages/server/src/shell/disk/records/record.js'
@@ -29,11 +30,20 @@ export class Unpacked {
 
   /** Starts the clock and all servers. None is given a parent: they find each other by their stored contacts. */
   async startAll(): Promise<void> {
-    const { servers } = this.manifest
+    const { servers, isStrict } = this.manifest
+    const mode = isStrict === true ? ['--strict'] : []
     if (servers.length > 1) for (const server of servers) await this.#moveContacts(server)
     await this.cluster.startClock()
-    await Promise.all(servers.map((server) => this.start(server)))
+    await Promise.all(servers.map((server) => this.start(server, this.folderOf(server), mode)))
     await this.cluster.untilOneTree(...servers)
+    if (isStrict === true) for (const server of servers) await this.untilServing(server)
+  }
+
+  async untilServing(server: string): Promise<void> {
+    await eventually(
+      `${server} serves`,
+      async () => (await this.cluster.status(server))?.strict?.service === 'on',
+    )
   }
 
   start(server: string, folder = this.folderOf(server), more: readonly string[] = []): Promise<JwpProcess> {

@@ -2,7 +2,7 @@
  * Writes one fixture by running a built checkout of a release:
  *
  *     node test/dist/released-data/write-fixture.js CHECKOUT NAME [--kill] [--cluster] [--topics] [--backup]
- *       [--level-2] [--level-3] [--level-4] [--level-5] [--level-6] [--level-7]
+ *       [--level-2] [--level-3] [--level-4] [--level-5] [--level-6] [--level-7] [--strict]
  *
  * | NAME                   | CHECKOUT | flags                               |
  * | format-1-clean         | fe26327  |                                     |
@@ -15,7 +15,8 @@
  * | format-8-and-backup-5  | 885565d1 | all up to --level-4                 |
  * | format-9-and-backup-6  | 873154ce | all up to --level-5                 |
  * | format-10-and-backup-7 | fde71e2d | all up to --level-6                 |
- * | format-11-and-backup-8 | 806bf182 | all                                 |
+ * | format-11-and-backup-8 | 806bf182 | all up to --level-7                 |
+ * | format-11-strict       | 1e06946f | all                                 |
  */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -49,6 +50,7 @@ const { values: flags, positionals } = parseArgs({
     'level-5': flag,
     'level-6': flag,
     'level-7': flag,
+    strict: flag,
   },
 })
 const [checkout, name] = positionals
@@ -70,11 +72,19 @@ const home = flags.cluster ? 'b' : 'a'
 const accounts: Record<string, string> = { ann: 'correct horse', zoë: 'pässwört 🔑' }
 
 async function startServers(more: readonly string[]): Promise<void> {
+  const starting: Promise<unknown>[] = []
   for (const [k, letter] of servers.entries()) {
     const argv = ['--name', letter, '--data', join(out, `data-${letter}`), ...more]
-    await cluster.startServer(letter, servers[k - 1], argv, { program })
+    if (flags.strict) argv.push('--strict')
+    const started = cluster.startServer(letter, servers[k - 1], argv, { program })
+    // A strict server that restarts alone stays an orphan until the other members are back.
+    if (flags.strict) starting.push(started)
+    else await started
+    await eventually(`${letter} listens`, () => cluster.servers.has(letter) && cluster.status(letter))
   }
+  await Promise.all(starting)
   await cluster.untilOneTree(...servers)
+  if (flags.strict) await until('the cluster commits', ({ strict }) => strict?.service === 'on')
 }
 
 async function stopServers(): Promise<void> {
@@ -225,6 +235,7 @@ async function writeFixture(name: string): Promise<void> {
 
   rmSync(join(fixtures, name), { recursive: true, force: true })
   const features = {
+    isStrict: flags.strict,
     hasTopics: flags.topics,
     hasLevel2: flags['level-2'],
     hasLevel3: flags['level-3'],

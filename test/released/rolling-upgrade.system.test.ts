@@ -101,6 +101,7 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   await workload.assertDelivery()
 })
 
+test.serial('rolling upgrade from release 1e06946f', upgrade, '1e06946f', 7)
 test.serial('rolling upgrade from release 806bf182', upgrade, '806bf182', 7)
 test.serial('rolling upgrade from release fde71e2d', upgrade, 'fde71e2d', 6)
 test.serial('rolling upgrade from release 873154ce', upgrade, '873154ce', 5)

@@ -48,5 +48,5 @@ const upgrade = test.macro(async (t, commit: string) => {
   await workload.assertDelivery()
 })
 
-for (const commit of ['873154ce', 'fde71e2d', '806bf182'])
+for (const commit of ['873154ce', 'fde71e2d', '806bf182', '1e06946f'])
   test.serial(`rolling upgrade of a strict cluster and its clock from release ${commit}`, upgrade, commit)

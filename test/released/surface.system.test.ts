@@ -26,12 +26,7 @@ const released = (category: string): string[] => [
 const unchecked = new Set(categories)
 
 /** Exports that users need and that no release has yet. The next release makes them permanent. */
-const additions: Surface = {
-  '@jwp/client/react': [
-    ...['JwpProvider', 'useConnection', 'useMessages', 'useRetained', 'useRoom'],
-    ...['JwpProviderProps', 'ConnectionState', 'Messages', 'MessagesOptions', 'Retained', 'RoomMembers'],
-  ],
-}
+const additions: Surface = {}
 
 /** These metrics and status fields come from /proc, so every release has provided them only on Linux. */
 const onlyOnLinux = [

@@ -20,6 +20,7 @@ export const releases = [
   '873154ce',
   'fde71e2d',
   '806bf182',
+  '1e06946f',
 ] as const
 
 export interface Build {
@@ -68,8 +69,8 @@ async function build(commit: string, folder: string): Promise<void> {
     await run(source, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund')
     symlinkSync(join(root, 'node_modules'), join(scratch, 'node_modules'))
     await run(source, '../node_modules/.bin/tsc', '--build', '--noCheck', 'packages/cli')
-    const bundler = 'packages/cli/make-bundle.js'
-    if (existsSync(join(source, bundler))) await run(source, process.execPath, bundler)
+    for (const step of ['packages/cli/copy-deploy.js', 'packages/cli/make-bundle.js'])
+      if (existsSync(join(source, step))) await run(source, process.execPath, step)
     rmSync(folder, { recursive: true, force: true })
     // Unlike `rename`, this works across file systems.
     await run(scratch, 'mv', source, folder)
