@@ -22,6 +22,8 @@ export interface Settings {
   readonly report: (what: string, cause?: unknown) => void
 }
 
+const optionNames: readonly string[] = ['prefix', 'requestTimeoutMs', 'partitionTimeoutMs', 'onError']
+
 /** @throws TypeError for an invalid argument */
 export function settingsOf(caller: string, connection: Connection, options: AdapterOptions): Settings {
   const { prefix = 'socket.io', requestTimeoutMs = 5_000, partitionTimeoutMs = 500 } = options
@@ -31,6 +33,10 @@ export function settingsOf(caller: string, connection: Connection, options: Adap
   const { onError = (error: Error): void => process.emitWarning(error) } = options
   if (typeof (connection as Partial<Connection> | undefined)?.subscribe !== 'function')
     throw new TypeError(`${caller}: pass the result of \`await connect()\``)
+  // With a misspelt prefix, two applications would get each other's events.
+  const unknown = Object.keys(options).find((name) => !optionNames.includes(name))
+  if (unknown !== undefined)
+    throw new TypeError(`${caller} has no option ${unknown}; it has ${optionNames.join(', ')}`)
   if (typeof prefix !== 'string' || !/^[\w.:-]{1,48}(\/[\w.:-]{1,48}){0,3}$/.test(prefix))
     throw new TypeError(`${caller}: prefix must be 1 to 4 topic levels of up to 48 letters, digits or _.:-`)
   for (const [name, ms] of Object.entries({ requestTimeoutMs, partitionTimeoutMs }))

@@ -312,6 +312,9 @@ test('the error for an invalid adapter argument names that argument', async (t) 
   for (const prefix of ['', 'a/#', '$a', 'a/'])
     t.throws(() => createAdapter(connection, { prefix }), { message: /prefix/ })
   t.throws(() => createAdapter(connection, { requestTimeoutMs: 0 }), { message: /requestTimeoutMs/ })
+  t.throws(() => createAdapter(connection, { key: 'shop' } as object), {
+    message: /no option key; it has prefix/,
+  })
 })
 
 test('a Socket.IO server that an ACL excludes from its peers reports an error, and joins them once it is allowed', async (t) => {
