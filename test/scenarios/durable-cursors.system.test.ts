@@ -23,8 +23,12 @@ async function deviceAt(t: ExecutionContext, servers: string[]) {
   const read = async (filter: string, count: number, library = current): Promise<unknown[]> => {
     const connection = await connect(library)
     const taken: unknown[] = []
-    for await (const { activity } of connection.subscribe(filter, { durable: true }))
-      if (taken.push(activity['k']) === count) break
+    for await (const { activity } of connection.subscribe(filter, { durable: true })) {
+      if (taken.push(activity['k']) < count) continue
+      // An earlier release confirms the message at which a loop is left.
+      if (library !== current) break
+      void connection.close()
+    }
     await connection.close()
     // Wait for the logout to be logged: a later login at the same server is logged after it.
     await (await connect()).close()

@@ -28,6 +28,8 @@ for (const fault of ['is healthy', 'stalls', 'is killed', 'never wakes', 'has a 
     const first = await open('c')
     await publisher.send({ n: 1 }, { topic: 't' })
     t.like(await first.messages.next(), { value: { activity: { n: 1 } } })
+    // Asking for the next message marks the first as handled.
+    void first.messages.next()
     const warnings: unknown[] = []
     first.connection.on('warning', (warning) => warnings.push(warning))
     const { child } = cluster.server(fault === 'has a parent that stalls' ? 'b' : 'c')

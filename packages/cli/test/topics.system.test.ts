@@ -95,7 +95,10 @@ test.serial(
     t.deepEqual(await hear('laptop', '--forget'), [])
     await say('five')
     t.deepEqual(await hear('laptop', '--last 2 --count 2'), ['four', 'five'], 'it begins anew')
-    t.deepEqual(await hear('phone', '--count 1'), ['five'])
+    const unread = jwp.start(`sub team/# -rp ${port} -u ann --device phone`, { JWP_CLIENT_SECRET: secret })
+    unread.child.stdout!.destroy()
+    await unread.ended
+    t.deepEqual(await hear('phone', '--count 1'), ['five'], 'what could not be printed comes again')
   },
 )
 

@@ -89,8 +89,20 @@ test('send and close reject an invalid option by name, and have no effect', asyn
       /^send has no option within; it has topic, retain, ifLast, withinMs, contentType, userProperties, expirySeconds$/,
     ],
     [{ withinMs: 'x' }, /^withinMs must be a number of milliseconds/],
+    [
+      { topic: undefined },
+      /^send: the topic is undefined; to broadcast to all clients, leave the option out$/,
+    ],
+    [{ topic: null }, /^topic: invalid topic null/],
+    [{ topic: '' }, /^topic: invalid topic ""/],
+    [{ Topic: 'private' }, /^send has no option Topic/],
   ] as const)
     await t.throwsAsync(connection.send({}, options as never), { instanceOf: BadOption, message: says })
+  for (const call of ['request', 'sendRaw'] as const)
+    await t.throwsAsync(connection[call](undefined as never, 'private'), {
+      message: /invalid topic undefined/,
+    })
+  await t.throwsAsync(connection.request(undefined as never, {}), { message: /invalid topic undefined/ })
   await t.throwsAsync(connection.close({ now: 1 as never }), {
     instanceOf: BadOption,
     message: /^now must be true/,

@@ -49,7 +49,7 @@ test('a message is confirmed when its listeners have returned', async (t) => {
   t.deepEqual(heard, [1, 2])
 })
 
-test("a graceful close confirms the loop's current message, but not unread ones", async (t) => {
+test('a graceful close confirms no message that the loop has not finished', async (t) => {
   const { server, connection } = await begin(t)
   const iterator = connection[Symbol.asyncIterator]()
   say(server, 1, 2, 3)
@@ -57,16 +57,16 @@ test("a graceful close confirms the loop's current message, but not unread ones"
   await iterator.next()
   await connection.close()
   await until(() => server.heardCommands('LOGOUT').length === 1, 'the logout')
-  t.is(confirmed(server), 2)
+  t.is(confirmed(server), 1)
 })
 
-test('closing after a break confirms exactly the messages that the loop received', async (t) => {
+test('closing after a break confirms the messages before the one at which the loop left', async (t) => {
   const { server, connection } = await begin(t)
   say(server, 1, 2, 3)
   for await (const { n } of connection) if (n === 2) break
   await connection.close()
   await until(() => server.heardCommands('LOGOUT').length === 1, 'the logout')
-  t.is(confirmed(server), 2)
+  t.is(confirmed(server), 1)
 })
 
 test('if the application never reads its buffered broadcasts, the client confirms them only when it closes', async (t) => {

@@ -48,6 +48,8 @@ export const nextTick = (call: () => void): void => {
   queueMicrotask(call)
 }
 
+export const warn = (text: string): void => console.warn(`JwpWarning: ${text}`)
+
 export function backgroundTimeout(waitMs: number, call: () => void): () => void {
   const timer = setTimeout(call, waitMs)
   return () => {

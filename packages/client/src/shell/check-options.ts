@@ -49,6 +49,9 @@ export const checkSendOptions = (options: unknown): void => {
   checkAll('send', { withinMs: 5_000 }, { topic: topicName, ...sendChecks }, options)
   checkCondition(options)
   const { topic, retain, expirySeconds } = options as Record<string, unknown>
+  // An unset variable must not turn a private message into a broadcast.
+  if (topic === undefined && 'topic' in options)
+    throw new BadOption('send: the topic is undefined; to broadcast to all clients, leave the option out')
   if (retain === true && topic === undefined)
     throw new BadOption(`retain requires a topic: send(activity, ${shown({ topic: 'lamp', retain: true })})`)
   if (expirySeconds !== undefined && topic === undefined)
@@ -76,13 +79,10 @@ export function checkRetainedRead(topic: unknown, options: unknown): void {
 }
 
 /** @throws BadOption */
-export const checkRequestOptions = (options: unknown): void =>
-  checkAll(
-    'request',
-    { withinMs: 5_000 },
-    { topic: topicName, withinMs: milliseconds, ...propertyChecks },
-    options,
-  )
+export function checkRequestOptions(topic: unknown, options: unknown): void {
+  topicName(topic, 'topic')
+  checkAll('request', { withinMs: 5_000 }, { withinMs: milliseconds, ...propertyChecks }, options)
+}
 
 /** @throws BadOption */
 export const checkCloseOptions = (options: unknown): void =>

@@ -2,9 +2,12 @@
 import { unixMsOfTimestamp, visibleText, type Endpoint } from '@jwp/protocol'
 import type { ClientEvent } from '@jwp/client/core'
 import type { Broadcast } from './broadcast.js'
-import { afterThisTurn } from './platform.js'
+import { afterThisTurn, warn } from './platform.js'
 
-/** The events of a connection, with their listeners' arguments. */
+/**
+ * The events of a connection, with their listeners' arguments. A `gap`, a `warning` or a `closed` with an error that has
+ * no listener goes to the process's warnings, or the browser's console.
+ */
 export interface ConnectionEvents {
   broadcast: [Broadcast]
   /** Logged in at this server. `resumed` is true after a reconnect. */
@@ -36,6 +39,16 @@ export type Emit = <Event extends keyof ConnectionEvents>(
   event: Event,
   ...args: ConnectionEvents[Event]
 ) => boolean
+
+/** Reports an event that has no listener, if it tells of a loss or a failure. */
+export function warnOfUnheard(event: keyof ConnectionEvents, [detail]: readonly unknown[]): void {
+  if (event === 'warning') warn(detail as string)
+  else if (event === 'gap') {
+    const { missed } = detail as ConnectionEvents['gap'][0]
+    warn(`up to ${missed} messages were lost before this client could read them (a 'gap' event)`)
+  } else if (event === 'closed' && detail instanceof Error)
+    warn(`the connection has ended: ${detail.message}`)
+}
 
 export function emitReport(event: ClientEvent, emit: Emit): void {
   switch (event.event) {

@@ -19,7 +19,7 @@ import {
   checkSubscribeOptions,
 } from './check-options.js'
 import { ClientDriver } from './client-driver.js'
-import { emitReport, type ConnectionEvents, type Emit } from './connection-events.js'
+import { emitReport, warnOfUnheard, type ConnectionEvents, type Emit } from './connection-events.js'
 import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
 import { Consumers } from './consumers.js'
 import { startTimeout, timeLeftAfter } from './deadline.js'
@@ -116,7 +116,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   readonly #onNewListener = (event: unknown): void => {
     if (event === 'broadcast') this.#readers.listenerAdded()
   }
-  readonly #emit: Emit = (event, ...args) => emitGuarded(this, event, args)
+  readonly #emit: Emit = (event, ...args) => {
+    const isHeard = emitGuarded(this, event, args)
+    if (!isHeard) warnOfUnheard(event, args)
+    return isHeard
+  }
 
   /** Use `connect`. @param firstTls what a `tls` function has returned first */
   constructor(options: ConnectOptions, firstTls: ClientTls = {}) {
@@ -136,6 +140,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       handle: (input) => this.#driver.handle(input),
       emit: this.#emit,
       hasListeners: () => this.listenerCount('broadcast') > 0,
+      hasBacklog: () => this.#username !== anonymous,
     })
     this.#driver = new ClientDriver(
       {
@@ -163,7 +168,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       },
     )
     const abort = (): void => {
-      this.#stopReading()
+      this.#readers.stop()
       this.#driver.handle({ type: 'close', gracefully: false })
     }
     options.signal?.addEventListener('abort', abort)
@@ -237,7 +242,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * Publishes an activity (a JSON object). Resolves when it is acknowledged at `ackLevel`, and resends it after a
    * failover.
    *
-   * @param options.topic only subscribers of this topic receive the activity (default: all clients)
+   * @param options.topic only subscribers of this topic receive the activity. Leave it out to broadcast to all
+   * clients: `undefined` is an error
    * @param options.retain store it as the topic's retained message, for later subscribers; `{}` clears it (default:
    * false)
    * @param options.ifLast in strict mode, with `retain`: publish only if this is the cursor of the topic's retained
@@ -439,7 +445,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     activity: AnyPayload,
     options: MessageProperties & { withinMs?: number } = {},
   ): Promise<Broadcast<T>> {
-    checkRequestOptions({ ...options, topic })
+    checkRequestOptions(topic, options)
     const { withinMs = requestDefaults.withinMs, ...properties } = options
     return this.#requests.ask(topic, withinMs, (timeoutMs) => {
       const ticket = this.#sends.nextTicket
@@ -559,8 +565,9 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Closes the connection, and resolves when it is closed. Unless `now` is set, it first waits for running handlers and
-   * until all sends are acknowledged. It then waits up to 5 s until the cluster has committed what a named user has
+   * Closes the connection, and resolves when it is closed. Unless `now` is set, it first waits for running handlers, up
+   * to 1 s for a durable loop to ask for its next message, and until all sends are acknowledged.
+   * It then waits up to 5 s until the cluster has committed what a named user has
    * handled, and emits a `'warning'` if that fails.
    * @param options.withinMs the timeout in milliseconds, after which pending sends fail as described for `send`
    * (default: `closeDefaults`)
@@ -569,17 +576,19 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     checkCloseOptions(options)
     const { now = closeDefaults.now, withinMs = closeDefaults.withinMs } = options
     this.#consumers.close()
-    const { handlers } = this.#readers
-    if (now || (this.#consumers.isEmpty && !handlers.isBusy)) return this.#close(now, withinMs)
+    if (now || (this.#consumers.isEmpty && !this.#readers.isBusy)) return this.#close(now, withinMs)
     // Running handlers may still publish.
-    const leftMs = await timeLeftAfter(Promise.all([this.#consumers.stopAll(), handlers.stop()]), withinMs)
+    const leftMs = await timeLeftAfter(
+      Promise.all([this.#consumers.stopAll(), this.#readers.finish()]),
+      withinMs,
+    )
     return this.#close(false, leftMs)
   }
 
   async #close(now: boolean, withinMs: number): Promise<void> {
     if (this.#ended) return
     if (!now) this.#readers.settle()
-    this.#stopReading()
+    this.#readers.stop()
     await new Promise<void>((resolve) => {
       const cancelTimeout = startTimeout(withinMs, () => {
         this.#driver.handle({ type: 'close', gracefully: false })
@@ -594,14 +603,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   /**
    * Iterates over new broadcasts; the first iterator also gets those buffered since `connect`. Concurrent iterators
-   * share the stream: each broadcast goes to one of them.
+   * share the stream: each broadcast goes to one of them. A named user's next loop or run starts with the broadcast at
+   * which a loop has left.
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast> {
     return this.#readers.iterator()
-  }
-
-  #stopReading(): void {
-    this.#readers.stop(this.#username !== anonymous)
   }
 
   #observe(effect: ClientEffect): void {
@@ -660,7 +666,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #end(error: Error | undefined): void {
     this.#ended = true
     this.#error = error
-    this.#stopReading()
+    this.#readers.stop()
     this.#requests.end(error)
     this.#consumers.end(error)
     this.#rooms.end(error)

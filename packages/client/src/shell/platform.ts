@@ -36,6 +36,9 @@ export const nextTick = (call: () => void): void => {
   process.nextTick(call)
 }
 
+/** Tells of a loss or a failure for which the program has no listener. */
+export const warn = (text: string): void => process.emitWarning(text, 'JwpWarning')
+
 /** Starts a timer that does not keep the process alive. Returns a function that cancels it. */
 export function backgroundTimeout(waitMs: number, call: () => void): () => void {
   const timer = setTimeout(call, waitMs)

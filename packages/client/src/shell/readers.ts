@@ -4,6 +4,7 @@ import type { Broadcast as PositionedBroadcast, ClientEffect, ClientInput } from
 import { toPublicBroadcast, type Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import type { Emit } from './connection-events.js'
+import { timeLeftAfter } from './deadline.js'
 import { NotAllowed, Refused } from './errors.js'
 import { HandledMark } from './handled-mark.js'
 import { nextTick, afterThisTurn } from './platform.js'
@@ -11,7 +12,6 @@ import type { Backpressure } from './backpressure.js'
 import { ResumedFilters } from './resumed-filters.js'
 import type { SubscribeOptions } from './subscribe-options.js'
 import { abortedSubscription, type Subscription } from './subscription.js'
-import type { SubscriptionHandlers } from './subscription-handlers.js'
 import { Subscriptions, type SubscriptionsNeeds } from './subscriptions.js'
 import { Unread } from './unread.js'
 
@@ -20,6 +20,9 @@ import { Unread } from './unread.js'
  * publish-only.
  */
 const firstReaderLimitMs = 30_000
+
+/** How long `close` waits for a loop to finish its message. It is short, because the loop may be awaiting `close`. */
+const loopLimitMs = 1_000
 
 interface LogPlace {
   readonly epoch: string
@@ -34,6 +37,8 @@ export interface ReadersNeeds {
   readonly emit: Emit
   /** Whether there are listeners for the `broadcast` event. */
   readonly hasListeners: () => boolean
+  /** Whether the cluster keeps unhandled broadcasts for the program's next run, as it does for a named user. */
+  readonly hasBacklog: () => boolean
 }
 
 export class Readers {
@@ -57,6 +62,11 @@ export class Readers {
   #iterators = 0
   /** An iterator has returned, and none has read since. The others may have been abandoned without returning. */
   #mayBeAbandoned = false
+  /**
+   * The broadcast at which the last loop has left, by `break` or an exception. Nothing from there on is confirmed until
+   * another reader starts.
+   */
+  #leftAt: Broadcast | undefined
   #isClosing = false
   #end: { readonly error: Error | undefined } | undefined
 
@@ -106,8 +116,14 @@ export class Readers {
     return [...new Set([...this.filters.keys(), ...this.#resumed.filters])]
   }
 
-  get handlers(): Pick<SubscriptionHandlers, 'isBusy' | 'stop'> {
-    return this.#subscriptions.handlers
+  /** Whether a handler is running, or a loop is working on a message of the backlog. */
+  get isBusy(): boolean {
+    return this.#subscriptions.handlers.isBusy || this.#backlogQueues.some((queue) => queue.isHeld)
+  }
+
+  /** The queues whose unhandled messages go to the program's next run. */
+  get #backlogQueues(): BroadcastQueue<Broadcast>[] {
+    return [...this.#subscriptions.durableQueues, ...(this.#needs.hasBacklog() ? [this.#queue] : [])]
   }
 
   start(): void {
@@ -150,23 +166,24 @@ export class Readers {
   }
 
   iterator(): AsyncIterator<Broadcast> {
-    const gap = this.#unread.readerStarted()
-    if (gap !== undefined) afterThisTurn(() => this.#needs.emit('gap', gap))
+    this.#readerStarted()
     this.#iterating = true
     this.#iterators++
+    const loop = this.#needs.hasBacklog() ? {} : this.#queue
     let isOpen = true
     return {
       next: () => {
         this.#iterating ||= isOpen
         this.#mayBeAbandoned = false
-        return this.#queue.next()
+        return this.#queue.next(loop)
       },
       return: () => {
         if (isOpen) this.#iterators--
         isOpen = false
-        if (this.#iterators === 0) return this.#queue.return()
-        this.#queue.settle()
-        this.#mayBeAbandoned = true
+        if (this.#needs.hasBacklog()) this.#queue.putBack(loop)
+        else this.#queue.settle()
+        if (this.#iterators > 0) this.#mayBeAbandoned = true
+        else this.#lastLoopLeft()
         return Promise.resolve({ done: true, value: undefined })
       },
     }
@@ -174,7 +191,7 @@ export class Readers {
 
   listenerAdded(): void {
     // Deferred, because `newListener` fires before the listener is added.
-    if (this.#unread.isAwaited) nextTick(() => this.#giveToListeners())
+    if (this.#unread.isAwaited || this.#leftAt !== undefined) nextTick(() => this.#giveToListeners())
   }
 
   observe(effect: ClientEffect): void {
@@ -206,9 +223,17 @@ export class Readers {
     this.#handled.flush()
   }
 
+  /** Hands out no further message of the backlog, and resolves when the program has finished with the current ones. */
+  async finish(): Promise<void> {
+    const queues = this.#backlogQueues
+    for (const queue of queues) queue.stop()
+    const loops = timeLeftAfter(Promise.all(queues.map((queue) => queue.idle())), loopLimitMs)
+    await Promise.all([this.#subscriptions.handlers.stop(), loops])
+  }
+
   /**
-   * On a graceful close, each loop's current message counts as handled. If the program never read broadcasts, the
-   * queued ones are discarded.
+   * On a graceful close, messages that have no backlog must not hold back the handled position. If the program never
+   * read broadcasts, the queued ones are discarded.
    */
   settle(): void {
     this.#isClosing = true
@@ -220,13 +245,11 @@ export class Readers {
   /**
    * Ends the `for await` loops whose unread messages stay in the backlog, and confirms the messages that they have
    * handled.
-   * @param hasBacklog messages without a topic also stay in the backlog
    */
-  stop(hasBacklog: boolean): void {
+  stop(): void {
     this.#isClosing = true
-    if (hasBacklog) this.#queue.stop()
-    this.#subscriptions.stopDurable()
-    void this.handlers.stop()
+    for (const queue of this.#backlogQueues) queue.stop()
+    void this.#subscriptions.handlers.stop()
     this.#handled.flush()
   }
 
@@ -256,16 +279,28 @@ export class Readers {
     // A broadcast without a listener also counts as handled, unless the connection is closing.
     else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
     if (!isHeard && !this.#iterating) this.#unread.dropped(broadcast)
-    if (this.#mayBeAbandoned && this.#queue.isFull) void this.#queue.return()
+    if (this.#mayBeAbandoned && this.#queue.isFull) this.#lastLoopLeft()
+  }
+
+  #readerStarted(): void {
+    this.#leftAt = undefined
+    const gap = this.#unread.readerStarted()
+    if (gap !== undefined) afterThisTurn(() => this.#needs.emit('gap', gap))
+  }
+
+  /** A backlog waits for the next reader, unless listeners have had its broadcasts already. */
+  #lastLoopLeft(): void {
+    this.#leftAt ??= this.#needs.hasBacklog() && !this.#needs.hasListeners() ? this.#queue.oldest : undefined
+    if (this.#leftAt === undefined) return void this.#queue.return()
+    this.#iterating = this.#mayBeAbandoned = false
+    this.#unread.awaitNext(firstReaderLimitMs, () => this.#discardUnreadIfFull())
   }
 
   /** Subscriptions are read at different speeds, so the slowest determines the handled position. */
   #handledUpTo(last: LogPlace): LogPlace {
-    if (!this.#hasSubscribed) return last
-    const open = [
-      ...this.#subscriptions.open(),
-      ...(this.#queue.oldest === undefined ? [] : [this.#queue.oldest]),
-    ]
+    if (!this.#hasSubscribed && this.#leftAt === undefined) return last
+    const broadcast = this.#leftAt ?? this.#queue.oldest
+    const open = [...this.#subscriptions.open(), ...(broadcast === undefined ? [] : [broadcast])]
     const first = open.sort((a, b) => a.index - b.index)[0]
     return first === undefined
       ? (this.#lastDelivered ?? last)
@@ -274,22 +309,19 @@ export class Readers {
 
   /** A listener counts as the first reader, and gets the broadcasts queued so far. */
   #giveToListeners(): void {
-    while (this.#unread.isAwaited && this.#needs.hasListeners()) {
+    while ((this.#unread.isAwaited || this.#leftAt !== undefined) && this.#needs.hasListeners()) {
       const broadcast = this.#queue.take()
-      if (broadcast === undefined) {
-        this.#unread.readerStarted()
-        return
-      }
+      if (broadcast === undefined) return this.#readerStarted()
       this.#needs.emit('broadcast', broadcast)
-      this.#handled.done(broadcast)
+      this.#queue.settle()
     }
   }
 
   #discardUnreadIfFull(): void {
-    if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isFull) this.#discardUnread()
+    if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isPaused) this.#discardUnread()
   }
 
-  /** Stops waiting for a first reader. Queued and future unread broadcasts count as handled. */
+  /** Stops waiting for a first reader. Queued and future unread broadcasts count as handled, unless a loop has left them. */
   #discardUnread(): void {
     this.#unread.giveUp()
     for (const broadcast of this.#queue.drop()) {

@@ -44,12 +44,13 @@ export class RoomView {
     return () => this.#emit([...joins, ...events])
   }
 
-  end(error: Error | undefined): void {
-    if (!this.#isWatching) return
+  /** @returns whether the `closed` event has a listener */
+  end(error: Error | undefined): boolean {
+    if (!this.#isWatching) return false
     this.#isWatching = false
     this.members.clear()
     this.#settleReady(error ?? new NotConnected('presence: the room was closed'))
-    emitGuarded(this.room, 'closed', [error])
+    return emitGuarded(this.room, 'closed', [error])
   }
 
   #announce(): void {

@@ -7,6 +7,7 @@ import { depthOf, roomLimits } from '@jwp/protocol/internal'
 import type { ClientInput, RoomEffect } from '@jwp/client/core'
 import { deferred, type Settle } from './deferred.js'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
+import { warn } from './platform.js'
 import { RoomClaims } from './room-claims.js'
 import { RoomView } from './room-view.js'
 import type { Room, RoomOptions } from './room.js'
@@ -177,7 +178,10 @@ export class OpenRooms {
     this.#byTopic.delete(watch.topic)
     const views = [...watch.views]
     watch.views.clear()
-    for (const view of views) view.end(error)
+    const heard = views.filter((view) => view.end(error))
+    // The end of the whole connection has an event of its own.
+    if (error !== undefined && heard.length === 0 && this.#end === undefined)
+      warn(`the room ${watch.topic} is no longer watched: ${error.message}`)
   }
 }
 

@@ -7,7 +7,8 @@ import type { SubscriptionHandlers } from './subscription-handlers.js'
 
 export interface SubscriptionHandleNeeds {
   readonly queue: BroadcastQueue<Broadcast>
-  readonly reader: AsyncIterator<Broadcast>
+  /** @param loop identifies the reader to the queue */
+  readonly readerFor: (loop: object) => AsyncIterator<Broadcast>
   readonly handlers: Pick<SubscriptionHandlers, 'guard' | 'reads' | 'run'>
   /** What this handle must await before it reads: the handler of an earlier handle of the same queue. */
   readonly finishing: () => Promise<void> | undefined
@@ -31,13 +32,12 @@ export class SubscriptionHandle {
     signal: AbortSignal | undefined,
     private readonly needs: SubscriptionHandleNeeds,
   ) {
-    const { queue, handlers, unsubscribe, onAborted } = needs
-    const reader = this.#gated(needs.reader)
+    const { queue, readerFor, handlers, unsubscribe, onAborted } = needs
     this.subscription = new Subscription(
       filters,
-      this.#gated(handlers.guard(queue, reader)),
+      () => this.#gated(handlers.guard(queue, this.#gated(readerFor({})))),
       unsubscribe,
-      (handler) => this.#run(reader, handler),
+      (handler) => this.#run(this.#gated(readerFor(queue)), handler),
     )
     this.hasSignal = signal !== undefined
     const abort = (): void => {

@@ -9,7 +9,7 @@ export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
    * Rejects if the connection closes first. Awaiting it is optional.
    */
   readonly ready: Promise<void>
-  readonly #reader: AsyncIterator<Broadcast<T>>
+  readonly #newReader: () => AsyncIterator<Broadcast<T>>
   readonly #end: () => void
   readonly #run: (handler: (message: Broadcast<T>) => unknown) => Promise<void>
   #resolve: () => void = () => undefined
@@ -18,12 +18,12 @@ export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
   /** Use `connection.subscribe`. */
   constructor(
     filters: readonly string[],
-    reader: AsyncIterator<Broadcast<T>>,
+    newReader: () => AsyncIterator<Broadcast<T>>,
     end: () => void,
     run: (handler: (message: Broadcast<T>) => unknown) => Promise<void>,
   ) {
     this.filters = filters
-    this.#reader = reader
+    this.#newReader = newReader
     this.#end = end
     this.#run = run
     this.ready = new Promise((resolve, reject) => {
@@ -55,11 +55,11 @@ export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
   }
 
   /**
-   * Each message goes to one iterator. Leaving the loop with `break` ends the subscription, unless it is durable: then
-   * the next loop continues from there. A loop that throws confirms its current message; `forEach` does not.
+   * Each message goes to one iterator, and counts as handled when that asks for the next one. Leaving the loop, by `break`
+   * or an exception, ends the subscription, unless it is durable: then the next loop or run starts with the same message.
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast<T>> {
-    return this.#reader
+    return this.#newReader()
   }
 
   /** @internal */
@@ -78,7 +78,7 @@ export function abortedSubscription(filters: readonly string[]): Subscription {
   const reader = { next: () => Promise.resolve({ done: true, value: undefined } as const) }
   const subscription = new Subscription<Activity>(
     filters,
-    reader,
+    () => reader,
     () => undefined,
     () => Promise.resolve(),
   )

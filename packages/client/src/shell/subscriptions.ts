@@ -175,14 +175,15 @@ export class Subscriptions {
     return oldest.filter((broadcast) => broadcast !== undefined)
   }
 
-  /** Counts the current message of each loop as handled. That of a handler counts only if it succeeds. */
+  /** Counts the current message of each loop as handled, unless the cluster would deliver it again. */
   settle(): void {
-    for (const { queue } of this.#readers.values()) if (!this.handlers.reads(queue)) queue.settle()
+    for (const { queue, isDurable } of this.#readers.values())
+      if (!isDurable && !this.handlers.reads(queue)) queue.settle()
   }
 
-  /** Stops the loops of durable subscriptions. Their queued messages go to the device's next run. */
-  stopDurable(): void {
-    for (const { queue, isDurable } of this.#readers.values()) if (isDurable) queue.stop()
+  /** The queues whose unhandled messages go to the device's next run. */
+  get durableQueues(): BroadcastQueue<Broadcast>[] {
+    return [...this.#readers.values()].filter(({ isDurable }) => isDurable).map(({ queue }) => queue)
   }
 
   end(error: Error | undefined): void {
@@ -200,7 +201,8 @@ export class Subscriptions {
   ): SubscriptionHandle {
     const handle: SubscriptionHandle = new SubscriptionHandle(filters, signal, {
       queue,
-      reader: isDurable ? keptOpen(queue, (hasLoop) => this.#looping(number, hasLoop)) : queue,
+      readerFor: (loop) =>
+        isDurable ? keptOpen(queue, loop, (hasLoop) => this.#looping(number, hasLoop)) : queue,
       handlers: this.handlers,
       finishing: () => this.#readers.get(number)?.finishing,
       unsubscribe: () => {
@@ -219,7 +221,7 @@ export class Subscriptions {
       reader.finishing ??= running.then(() => {
         reader.finishing = undefined
       })
-    else if (reader.finishing === undefined) reader.queue.settle()
+    else if (reader.finishing === undefined) reader.queue.putBackAll()
     this.#looping(number, false)
   }
 
@@ -292,19 +294,23 @@ export class Subscriptions {
   }
 }
 
-/** An iterator that keeps its queue when a loop exits, so that a later loop can continue. */
+/**
+ * An iterator that keeps its queue when a loop exits, so that a later loop can continue. An exception looks the same as
+ * a `break`, so the later loop starts with the message at which this one left.
+ */
 function keptOpen(
   queue: BroadcastQueue<Broadcast>,
+  loop: object,
   onLoop: (hasLoop: boolean) => void,
 ): AsyncIterator<Broadcast> {
   return {
     next: () => {
       onLoop(true)
-      return queue.next()
+      return queue.next(loop)
     },
     return: () => {
-      queue.settle()
-      onLoop(false)
+      queue.putBack(loop)
+      onLoop(queue.hasReader)
       return Promise.resolve({ done: true, value: undefined })
     },
   }

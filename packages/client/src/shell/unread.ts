@@ -43,6 +43,14 @@ export class Unread {
     this.#isWaitOver = true
   }
 
+  /** The last reader has left, and the next one is awaited like the first. */
+  awaitNext(limitMs: number, onOver: () => void): void {
+    this.#is = 'awaited'
+    this.#isWaitOver = false
+    this.#stopTimer = undefined
+    this.begin(limitMs, onOver)
+  }
+
   /**
    * Records that a reader has started. Returns, once, the range of broadcasts dropped before then, to be reported as a
    * gap.

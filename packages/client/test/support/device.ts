@@ -38,9 +38,14 @@ export async function deviceWith(
 export const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from }, (_, k) => from + k)
 
-/** Reads the next `count` messages and returns the `k` field of each. */
+/** Handles the next `count` messages and returns the `k` field of each. */
 export async function take(messages: AsyncIterable<Broadcast>, count: number): Promise<unknown[]> {
   const taken: unknown[] = []
-  for await (const { activity } of messages) if (taken.push(activity['k']) === count) break
+  const iterator = messages[Symbol.asyncIterator]()
+  for (let next = await iterator.next(); next.done !== true; next = await iterator.next())
+    if (taken.push(next.value.activity['k']) === count) break
+  // Asking for another marks the last one as handled, and returning puts the other back.
+  iterator.next().catch(() => undefined)
+  await iterator.return?.()
   return taken
 }

@@ -53,7 +53,7 @@ export async function runInteractive(
   const showMessage = ({ activity, time, topic }: Broadcast): void =>
     region.say(drawActivity(activity, time.getTime(), palette, topic))
   const isDurable = device !== undefined
-  const rooms = new JoinedTopics(connection, showMessage, isDurable)
+  const rooms = new JoinedTopics(connection, showMessage, (text) => note(text, 'red'), isDurable)
   /** Prints a status line. It is escaped, because names, hosts and reasons are untrusted. */
   const note = (text: string, style: Style = 'dim'): void =>
     region.say(palette(style, `· ${visibleText(text)}`))
@@ -158,6 +158,7 @@ export async function runInteractive(
       note(`${username} is ${online ? 'online' : 'offline'}`),
     )
   connection.on('gap', ({ missed }) => note(`missed ${missed} messages: they are past log retention`))
+  connection.on('warning', (text) => note(text))
 
   if (connection.username !== anonymous)
     // Ignore failures: the ACLs may deny the inbox, and a closed connection is handled elsewhere.

@@ -1,12 +1,13 @@
 /**
  * The topics joined in the interactive client. Typed lines go to the current topic, or are broadcast if there is none.
  */
-import type { Broadcast, Connection, Subscription } from '@jwp/client'
+import { NotAllowed, Refused, type Broadcast, type Connection, type Subscription } from '@jwp/client'
 import { whyNoTopic } from '@jwp/protocol'
 
 export class JoinedTopics {
   readonly #connection: Pick<Connection, 'durable' | 'subscribe'>
   readonly #onMessage: (broadcast: Broadcast) => void
+  readonly #onDenied: (text: string) => void
   readonly #isDurable: boolean
   /** Subscriptions by topic, with the most recently joined last. */
   readonly #joined = new Map<string, Subscription>()
@@ -15,10 +16,12 @@ export class JoinedTopics {
   constructor(
     connection: Pick<Connection, 'durable' | 'subscribe'>,
     onMessage: (broadcast: Broadcast) => void,
+    onDenied: (text: string) => void,
     isDurable: boolean,
   ) {
     this.#connection = connection
     this.#onMessage = onMessage
+    this.#onDenied = onDenied
     this.#isDurable = isDurable
   }
 
@@ -61,8 +64,11 @@ export class JoinedTopics {
     const listen = async (): Promise<void> => {
       for await (const broadcast of subscription) this.#onMessage(broadcast)
     }
-    // A closed connection is handled elsewhere.
-    listen().catch(() => undefined)
+    listen().catch((error: unknown) => {
+      // A closed connection is handled elsewhere.
+      if (error instanceof NotAllowed || error instanceof Refused)
+        this.#onDenied(`not receiving ${topic}: ${error.message}`)
+    })
     return subscription
   }
 }

@@ -2,13 +2,13 @@
  * The non-interactive client: publishes each input line and prints each received message. It exits when the input has
  * ended and every message is acknowledged.
  */
-import type { Broadcast, Connection } from '@jwp/client'
-import { once } from 'node:events'
+import { NotAllowed, Refused, type Broadcast, type Connection } from '@jwp/client'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkCount, endRequests } from '../../shared/run/end-request.js'
 import { broadcastLine } from './broadcast-line.js'
 import { printPresence } from './presence-lines.js'
 import { reportError, publishInput } from './publish-input.js'
+import { writeOutput } from './write-output.js'
 
 export interface PipeSettings {
   readonly listen: boolean
@@ -31,6 +31,7 @@ export async function pipe(
   const requests = endRequests(finish)
   connection.once('closed', finish)
   connection.on('gap', ({ missed }) => reportError(`missed ${missed} messages: they are past log retention`))
+  connection.on('warning', (text) => process.stderr.write(`${text}\n`))
 
   printPresence(connection)
   const source =
@@ -59,15 +60,17 @@ function print(source: AsyncIterable<Broadcast>, count: number, done: AbortContr
   const write = async (): Promise<void> => {
     for await (const broadcast of source) {
       if (done.signal.aborted) return
-      if (!process.stdout.write(`${broadcastLine(broadcast)}\n`))
-        await once(process.stdout, 'drain', { signal: done.signal })
+      await writeOutput(`${broadcastLine(broadcast)}\n`, done.signal)
       total += 1
       if (broadcast.own) own += 1
       if (total >= count) done.abort()
     }
   }
-  // This fails only if the connection or stdout closes, and both are handled elsewhere.
-  write().catch(() => undefined)
+  write().catch((error: unknown) => {
+    // The other failures are a closed connection or stdout, and both are handled elsewhere.
+    if (error instanceof NotAllowed || error instanceof Refused)
+      reportError(`no longer receiving: ${error.message}`)
+  })
   return {
     total: (): number => total,
     async ownUpTo(wanted: number, limitMs: number): Promise<void> {

@@ -1,6 +1,7 @@
 /** `jwp sub --group`: prints this member's share of a group's jobs. */
 import { BadOption, NotAllowed, NotConnected, Refused, type Connection, type Job } from '@jwp/client'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
+import { writeOutput } from './write-output.js'
 
 export interface JobPrinting {
   readonly filter: string
@@ -20,7 +21,7 @@ export async function printJobs(
   const concurrency = count === Infinity ? 16 : 1
   try {
     const consumer = await connection.consume(filter, { group, concurrency }, async (job) => {
-      await write(lineOf(job))
+      await writeOutput(lineOf(job))
       if (++printed >= count) void consumer.stop()
     })
     onJoined()
@@ -36,6 +37,3 @@ export async function printJobs(
   }
   return printed
 }
-
-const write = (line: string | Uint8Array): Promise<void> =>
-  new Promise((resolve, reject) => process.stdout.write(line, (error) => (error ? reject(error) : resolve())))

@@ -1,7 +1,6 @@
 /** `jwp sub`: subscribes to topic filters and prints their messages. */
 import { NotAllowed, payloadOf, type Broadcast, type PastStart } from '@jwp/client'
 import { visibleText } from '@jwp/protocol'
-import { once } from 'node:events'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { checkCount, endRequests } from '../../shared/run/end-request.js'
 import { paletteFor } from '../../shared/terminal/palette.js'
@@ -10,6 +9,7 @@ import { drawDeadLetter, drawActivity } from './draw-activity.js'
 import { logIn, type LoginSettings } from './log-in.js'
 import { printJobs } from './print-jobs.js'
 import { reportError } from './publish-input.js'
+import { writeOutput } from './write-output.js'
 
 export interface SubSettings extends Omit<LoginSettings, 'presence'> {
   readonly filters: readonly string[]
@@ -84,12 +84,15 @@ export async function runSub({
   let printed = 0
   try {
     for await (const broadcast of subscription) {
-      if (forget) break
-      // Wait for a slow reader of stdout. A closed stdout is handled by `endRequests`.
-      if (!process.stdout.write(lineOf(broadcast)))
-        await once(process.stdout, 'drain', { signal: done.signal }).catch(() => undefined)
+      // Leaving the loop keeps the message for the device's next run. A closed stdout is handled by `endRequests`.
+      if (done.signal.aborted) break
+      const isWritten = await writeOutput(lineOf(broadcast), done.signal).then(
+        () => true,
+        () => false,
+      )
+      if (!isWritten) break
       printed += 1
-      if (printed >= count || done.signal.aborted) break
+      if (printed >= count) finish()
     }
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error
