@@ -1193,6 +1193,14 @@ components:
       required: [rules]
       properties:
         rules: { type: array, items: { $ref: '#/components/schemas/Rule' } }
+        settings:
+          type: object
+          description: The settings in force at this server. `local` admits only programs on its machine.
+          required: [anonymous, registration, access]
+          properties:
+            anonymous: { enum: [allow, deny, local] }
+            registration: { enum: [open, closed, local] }
+            access: { enum: [open, closed] }
     Limits:
       type: object
       properties:

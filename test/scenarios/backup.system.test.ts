@@ -114,3 +114,27 @@ test('a server that has lost its disk and not yet rejoined does not replace a ba
   )
   t.is(readFileSync(file, 'utf8'), 'last night')
 })
+
+test('a backup of a closed cluster is closed again, although its new server has no such flags', async (t) => {
+  const cluster = new RealCluster(t)
+  const jwp = async (...argv: string[]): Promise<string> => {
+    const command = cluster.start(argv[0]!, 0, argv)
+    return `${await command.ended} ${command.printed()}`
+  }
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, ['--anonymous', 'deny', '--access', 'closed'])
+  const file = join(cluster.folder, 'closed.backup')
+  t.regex(await jwp('users', 'add', 'ann'), /^0 /)
+  t.regex(await jwp('backup', file), /^0 /)
+  await cluster.kill('a')
+  t.regex(await jwp('restore', file, '--data', join(cluster.folder, 'data-r')), /^0 /)
+  const port = String((await cluster.startOnDisk('r')).port)
+  t.is(
+    await jwp('access', 'settings', '-rp', port),
+    '0 anonymous: deny\nregistration: closed\naccess: closed\n',
+  )
+  t.regex(await jwp('pub', 'a', 'on', '-rp', port), /^4 .*does not accept anonymous clients/)
+  await t.throwsAsync(register({ servers: [`localhost:${port}`], ...account, username: 'eve' }), {
+    code: 'forbidden',
+  })
+})

@@ -5,7 +5,7 @@ import { register } from '@jwp/client'
 import { addressOf, join, start } from './support/real-tree.js'
 
 test('where ACLs deny access by default, a client that requests presence gets a warning and no usernames', async (t) => {
-  const server = await start(undefined, { access: 'closed' })
+  const server = await start(undefined, { access: 'closed', registration: 'open' })
   t.teardown(() => server.kill())
   const ann = { servers: addressOf(server), username: 'ann', secret: 'horse' }
   await register(ann)

@@ -48,6 +48,7 @@ export { specificityOf } from './filter-specificity.js'
 export { depthOf } from './json-depth.js'
 export { levelSix } from './level-six.js'
 export { skippedTopicListShape, type SkippedTopicList, type TopicNames } from './skipped-topics.js'
+export { shellWord } from './shell-word.js'
 export { levelSeven } from './level-seven.js'
 export { levelEight } from './level-eight.js'
 export {

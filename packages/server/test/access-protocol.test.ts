@@ -127,7 +127,10 @@ test('operator requests need the token, and malformed ones get an error', async 
     t.is(answer.code, 400)
     t.regex(answer.body['error'] as string, says)
   }
-  t.deepEqual((await ask(server, 'GET')).body, { rules: [] })
+  t.deepEqual((await ask(server, 'GET')).body, {
+    rules: [],
+    settings: { anonymous: 'local', registration: 'local', access: 'open' },
+  })
 })
 
 test('$sys/events needs an allow rule, and servers publish to it only if one exists', async (t) => {

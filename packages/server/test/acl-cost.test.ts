@@ -54,11 +54,12 @@ function plainlyOverlap(one: string, other: string): boolean {
 /** Tries every rule. */
 function plainVerdicts(
   rows: readonly AccessRow[],
-  isOpen: boolean,
+  isClusterOpen: boolean,
   subject: Subject,
   name: string,
 ): boolean[] {
   const { username, rules = [] } = subject
+  const isOpen = isClusterOpen && rules.every(({ verdict }) => verdict === 'deny')
   const principals = ['everyone', ...(username === 'anonymous' ? [username] : ['users', `user:${username}`])]
   const all = [...rows, ...rules.map(({ verdict, filter }) => rowOf(verdict, keyOf(filter)))]
   const [allowed, denied] = (['allow', 'deny'] as const).map((verdict) =>

@@ -15,6 +15,7 @@ const reading = (filter: string): SessionRule[] => [{ may: 'subscribe', filter, 
 function closed(): AclCore {
   const acl = new AclCore('closed')
   acl.rule('allow', 'publish', '#')
+  acl.rule('allow', 'group', '+')
   acl.rule('allow', 'subscribe', 'room/#', 'user:backend')
   return acl
 }
@@ -64,25 +65,40 @@ for (const cause of ['an ACL change', 'a renewal'])
     t.like(backend(), [{ command: 'JOBS', attempt: 1 }, { topic: 'room/x' }])
   })
 
-for (const access of ['open', 'closed'] as const)
-  test(`an allow rule for a consumer group's name excludes users without such a rule from that group, with --access ${access}`, (t) => {
-    const acl = new AclCore(access)
-    acl.rule('allow', 'subscribe', '#')
-    const [backend, eve] = [acl.connect('backend'), acl.connect('eve')]
-    t.is(join(eve, 'a'), 'joined')
-    acl.rule('allow', 'group', 'mailer', 'user:backend')
-    t.like(eve(), [{ code: 'forbidden', info: 'no permission to use the group name "mailer"' }])
-    t.deepEqual(
-      [join(backend, 'a'), join(eve, 'a'), join(eve, 'a', 'free')],
-      ['joined', 'forbidden', 'joined'],
-    )
-    t.is(join(acl.connect('ann', {}, [{ may: 'group', filter: 'mailer', verdict: 'allow' }]), 'a'), 'joined')
-    acl.rule('allow', 'group', '{user}', 'users')
-    t.like(eve(), [{ code: 'forbidden' }])
-    t.deepEqual([join(eve, 'a', 'eve'), join(eve, 'a', '$x')], ['joined', 'forbidden'])
-    acl.rule('deny', 'group', '+', 'user:backend')
-    t.like(backend(), [{ code: 'forbidden' }])
-  })
+test('under --access closed, a reader neither joins nor creates a group without a rule, and is told the command', (t) => {
+  const acl = new AclCore('closed')
+  acl.rule('allow', 'subscribe', '#')
+  acl.rule('allow', 'group', 'mailer', 'user:backend')
+  const [backend, eve] = [acl.connect('backend'), acl.connect("eve's")]
+  t.deepEqual(
+    [join(backend, 'a'), join(eve, 'a'), join(eve, 'a', 'free')],
+    ['joined', 'forbidden', 'forbidden'],
+  )
+  const [refusal] = eve({ command: 'CONSUME', id: 0, group: 'free', filter: 'a' })
+  t.true((refusal!['info'] as string).endsWith(String.raw`jwp access allow group free --who 'user:eve'\''s'`))
+  acl.rule('allow', 'group', 'free', "user:eve's")
+  t.is(join(eve, 'a', 'free'), 'joined')
+  acl.rule('deny', 'group', '+', 'user:backend')
+  t.like(backend(), [{ code: 'forbidden' }])
+})
+
+test("an allow rule for a consumer group's name excludes users without such a rule from that group, with --access open", (t) => {
+  const acl = new AclCore('open')
+  acl.rule('allow', 'subscribe', '#')
+  const [backend, eve] = [acl.connect('backend'), acl.connect('eve')]
+  t.is(join(eve, 'a'), 'joined')
+  acl.rule('allow', 'group', 'mailer', 'user:backend')
+  const [refusal] = eve()
+  t.like(refusal, { code: 'forbidden' })
+  t.regex(refusal!['info'] as string, /^no permission to use the group name "mailer"/)
+  t.deepEqual([join(backend, 'a'), join(eve, 'a'), join(eve, 'a', 'free')], ['joined', 'forbidden', 'joined'])
+  t.is(join(acl.connect('ann', {}, [{ may: 'group', filter: 'mailer', verdict: 'allow' }]), 'a'), 'joined')
+  acl.rule('allow', 'group', '{user}', 'users')
+  t.like(eve(), [{ code: 'forbidden' }])
+  t.deepEqual([join(eve, 'a', 'eve'), join(eve, 'a', '$x')], ['joined', 'forbidden'])
+  acl.rule('deny', 'group', '+', 'user:backend')
+  t.like(backend(), [{ code: 'forbidden' }])
+})
 
 test("ACL placeholders apply to a group's jobs and dead letters, and consuming dead letters needs permission for all original topics", (t) => {
   const acl = closed()

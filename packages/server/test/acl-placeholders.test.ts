@@ -154,12 +154,15 @@ test('ACL rules with {user} or {client} act as if the values were written out, a
         filterMatches(each.replaceAll('{user}', 'a').replaceAll('{client}', 'b'), topic),
       )
       const expected = about.every(([verdict]) => verdict === 'allow') && (isOpen || about.length > 0)
+      const isOpenToLogin = isOpen && list.every(([verdict]) => verdict === 'deny')
+      const expectedOfLogin = expected && (isOpenToLogin || about.length > 0)
       const isContradicted = expected
         ? rules.deniesWholeFilter(subject, filter)
         : rules.opens(subject, filter)
       return (
         rules.allows(subject, 'subscribe', topic) === expected &&
-        new AccessRules([], isOpen).allows({ ...subject, rules: own }, 'subscribe', topic) === expected &&
+        new AccessRules([], isOpen).allows({ ...subject, rules: own }, 'subscribe', topic) ===
+          expectedOfLogin &&
         !(filterMatches(filter, topic) && isContradicted)
       )
     },

@@ -101,7 +101,7 @@ for (const [beside, options] of [
 
 test('the HTTP token logs in as anonymous on client routes, even with an authentication provider', async (t) => {
   const authCommand = `while read -r line; do echo '{"allowed":false}'; done`
-  for (const options of [{}, { authCommand }]) {
+  for (const options of [{}, { authCommand, anonymous: 'allow' }] as const) {
     const server = await serve(t, { httpToken: 'watch', ...options })
     const reader = await new RawClient(t, server).loginAnonymously()
     for (const path of paths)

@@ -161,6 +161,7 @@ class Fixture extends ComponentFixture {
       },
       registration: { republish: ({ username }) => this.calls.push(`enter ${username} again`) },
       directory: this.directory,
+      gatekeeper: { whyNoAnonymous: () => undefined },
       memberRights: new MemberRights({
         directory: this.directory,
         amendments: { rowOf: () => undefined },

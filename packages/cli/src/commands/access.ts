@@ -15,11 +15,12 @@ const verdicts: Readonly<Record<string, Verdict>> = { allow: 'allow', deny: 'den
 export default operatorCommand({
   summary: 'Manage ACLs: who may publish or subscribe to which topics, and use which groups.',
   description:
-    'A rule names a principal, an operation (publish or subscribe) and a topic filter; $broadcast matches messages without a\ntopic, and $presence the list of online users. The levels {user} and {client} stand for the user name and the client id.\nDeny rules win. Anything no rule matches is allowed, unless the servers run with --access closed. "allow group NAME"\nreserves a consumer group name. "reset" removes a rule. A change applies to all deliveries after its log index, and\nto what a server accepts once it has received the change.\n\n"export" prints all rules as YAML. "apply" replaces all rules with those of such a file, in an order that never allows\nmore than the old or the new rules do.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    'A rule names a principal, an operation (publish or subscribe) and a topic filter; $broadcast matches messages without a\ntopic, and $presence the list of online users. The levels {user} and {client} stand for the user name and the client id.\nDeny rules win. Anything no rule matches is allowed, unless the servers run with --access closed. "allow group NAME"\nadmits to a consumer group, and reserves its name. "reset" removes a rule. A change applies to all deliveries after its log index, and\nto what a server accepts once it has received the change.\n\n"export" prints all rules as YAML. "apply" replaces all rules with those of such a file, in an order that never allows\nmore than the old or the new rules do.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage:
-    'access list|export | access apply <file> | access allow|deny|reset publish|subscribe|group <filter> [--who <who>] [flags]',
+    'access list|settings|export | access apply <file> | access allow|deny|reset publish|subscribe|group <filter> [--who <who>] [flags]',
   examples: {
     'List all rules': 'jwp access list',
+    'Show --anonymous, --registration and --access as they are in force': 'jwp access settings',
     'Stop anonymous clients from publishing news': "jwp access deny publish 'news/#' --who anonymous",
     'Hide a topic from one user': 'jwp access deny subscribe team/secret --who user:aaron',
     'Give every user its own topics': "jwp access allow publish 'dev/{user}/#' --who users",
@@ -29,7 +30,7 @@ export default operatorCommand({
     'Show what a file would change': 'jwp access apply acl.yaml --dry-run',
   },
   args: {
-    action: argument({ required: true, description: 'list, allow, deny, reset, export or apply' }),
+    action: argument({ required: true, description: 'list, settings, allow, deny, reset, export or apply' }),
     may: argument({ description: 'publish, subscribe or group' }),
     filter: argument({ description: 'Topic filter, such as team/#; $broadcast; $presence; or a group name' }),
   },
@@ -51,6 +52,12 @@ export default operatorCommand({
     const { may, filter, who, literal, dryRun, json } = settings
     const action = settings.action.toLowerCase()
     if (dryRun && action !== 'apply') throw wrong('only "apply" takes --dry-run')
+    if (action === 'settings') {
+      if (may !== undefined)
+        throw CliFailure.usage('"settings" only shows them', 'jwp server --help, to change one')
+      const { printSettings } = await import('../actions/rules/print-settings.js')
+      return printSettings(server, json)
+    }
     const { aclStore, listRules, supportsLevel4 } = await import('../actions/rules/acl-store.js')
     if (action === 'export' || action === 'apply') {
       if (filter !== undefined || who !== undefined || literal)
@@ -110,7 +117,9 @@ function ruleOf(
 ): AclRule {
   const verdict = Object.hasOwn(verdicts, action) ? verdicts[action] : undefined
   if (verdict === undefined)
-    throw wrong(`unknown action ${JSON.stringify(action)}: expected list, allow, deny, reset, export, apply`)
+    throw wrong(
+      `unknown action ${JSON.stringify(action)}: expected list, settings, allow, deny, reset, export, apply`,
+    )
   const kind = keywordOf(accessKinds, may)
   if (kind === undefined) throw wrong(`a rule requires an operation: ${accessKinds.join(', ')}`)
   if (filter === undefined)

@@ -41,6 +41,8 @@ export interface Option<Value = unknown> {
   readonly ownOnly?: true
   /** All servers of a cluster need the same value. */
   readonly mustMatch?: true
+  /** The cluster stores the value, and a server that is not given one inherits it. */
+  readonly isStored?: true
   /** Servers with different values can form a cluster, but clients would see inconsistent behaviour. */
   readonly shouldMatch?: true
   /** The option's path in the core's options, such as `timing.silenceLimitMs`. */
@@ -180,9 +182,9 @@ export function rangeInWords({ min, max, kind }: Option): string | undefined {
 }
 
 /** The help text: what the option does, and the effects of a higher and a lower value. */
-export function helpInWords({ help, mustMatch, raise, lower }: Option): string {
+export function helpInWords({ help, mustMatch, isStored, raise, lower }: Option): string {
   return [
-    `${help}${mustMatch ? '; must match on all servers' : ''}.`,
+    `${help}${isStored ? '. The cluster stores it' : ''}${mustMatch ? '; must match on all servers' : ''}.`,
     ...(raise === undefined ? [] : [`Higher: ${raise}.`]),
     ...(lower === undefined ? [] : [`Lower: ${lower}.`]),
   ].join(' ')

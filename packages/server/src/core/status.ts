@@ -20,6 +20,8 @@ import type { Directory } from './broker/accounts/directory.js'
 import type { RetentionPolicy } from './broker/retention/policies.js'
 import { limitedIn } from './broker/quotas/quotas.js'
 import type { Timed } from './turn.js'
+import type { AdmissionSettings } from './broker/acl/gatekeeper.js'
+import { settingAt } from './broker/common/stored-settings.js'
 import type { Parts } from './parts.js'
 import type { HistoryCopy } from './broker/history/storage/chunk-export.js'
 import { Redaction } from './broker/operators/redaction.js'
@@ -79,6 +81,7 @@ export interface Inspection {
   readonly numberOf: (client: ClientId) => number | undefined
   /** The ACLs, as of the applied index. */
   readonly access: () => readonly AccessRow[]
+  readonly admission: () => AdmissionSettings
   /** The cluster's feature level: the highest seen, and as of the applied index. */
   readonly levels: () => { readonly now: number; readonly inLog: number }
   /** Whether account changes are refused until an operator raises the cluster's feature level. */
@@ -128,7 +131,8 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
     copyHistory: () => needs.storedHistory.copy(needs.lossLedger.status),
     presence: () => presence.tableAt(commit.applied),
     numberOf: (client) => needs.tracker.numberOf(client),
-    access: () => needs.permissions.rowsAt(commit.applied),
+    access: () => needs.permissions.rowsAt(commit.applied).filter((row) => settingAt(row) === undefined),
+    admission: () => needs.gatekeeper.describe(),
     levels: () => ({ now: needs.clusterLevel.now, inLog: needs.clusterLevel.inLog }),
     retention: () => {
       const { retentionMs, retentionBytes } = needs.options.limits

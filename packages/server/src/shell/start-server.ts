@@ -135,9 +135,13 @@ class ServerShell implements RunningServer {
   #self!: Address
   #ownEntry: OwnEntry | undefined
   #hasWarnedOfRuntimeFolder = false
+  #hasStopped = false
   #stop!: (reason: StopReason) => void
   readonly stopped = new Promise<StopReason>((resolve) => {
-    this.#stop = resolve
+    this.#stop = (reason) => {
+      this.#hasStopped = true
+      resolve(reason)
+    }
   })
 
   constructor(options: ServerProcessOptions) {
@@ -306,6 +310,10 @@ class ServerShell implements RunningServer {
       },
     )
     this.#log.info(`listening on port ${port}`, { port, id: `${this.#self.name}#${coreOptions.incarnation}` })
+    if (coreOptions.reachesNetwork !== true && this.#options.bindHost === undefined)
+      this.#log.info(
+        'only this machine can connect; -lh HOST or --bind 0.0.0.0 opens the port to the network',
+      )
     this.#log.info(describeClock(coreOptions.clock, parent !== undefined))
     this.#peerNames.logTo(this.warn)
     this.#reportCertificates(this.#options)
@@ -455,6 +463,7 @@ class ServerShell implements RunningServer {
   }
 
   kill(): void {
+    if (this.#hasStopped) return
     this.#port.close()
     this.#stopComponents()
     this.#ownEntry?.leave()

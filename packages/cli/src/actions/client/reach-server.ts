@@ -3,7 +3,7 @@
  * retrying, but an initial failure usually means a mistyped address.
  */
 import type { ClientTls } from '@jwp/client'
-import type { Endpoint } from '@jwp/protocol'
+import { isLoopbackHost, type Endpoint } from '@jwp/protocol'
 import { asClient, failureInfo, flawOf, openSocket, tlsFailureInfo, type DialTls } from '@jwp/lines'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 
@@ -22,7 +22,9 @@ export function reachServer({ hostname, port }: Endpoint, tls: ClientTls | undef
       else
         fail(
           `no server is listening at ${hostname}:${port}`,
-          `use another port (-rp), or start a server: jwp server -lp ${port}`,
+          isLoopbackHost(hostname)
+            ? `use another port (-rp), or start a server: jwp server -lp ${port}`
+            : 'check -rh and -rp; a server accepts other machines only if it was started with -lh HOST or --bind ADDRESS',
         )
     }
     if (flawOf(target) !== undefined) return failWith(undefined)

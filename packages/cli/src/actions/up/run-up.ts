@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { visibleJson, visibleText } from '@jwp/protocol'
+import { shellWord } from '@jwp/protocol/internal'
 import { defaultClockPort, defaultServerPort, type Settings } from '@jwp/protocol/options'
 import { asServer, type TlsIdentity } from '@jwp/lines'
 import type { LocalPage } from '@jwp/server'
@@ -93,7 +94,7 @@ async function runCluster(settings: UpSettings): Promise<void> {
     if ((await Promise.race([started, requests.first])) === 'listening') {
       if (!settings.json) {
         region.say(`${counted(plan.servers.length, 'server')} up. Ctrl-C to stop.`)
-        region.say(`Connect from another terminal: ${clientCommand(settings)}`)
+        region.say(`Connect from another terminal: ${clientCommand(settings, plan.host)}`)
       }
       if (settings.open) {
         const say = (line: string): void => region.say(settings.json ? JSON.stringify({ info: line }) : line)
@@ -145,15 +146,13 @@ function inOurFlags(error: unknown, settings: UpSettings): unknown {
 const otherPort = (port: number): number => (port + 1_000 > 65_000 ? port - 1_000 : port + 1_000)
 
 /** A ready-to-paste command that connects a client, including the TLS flag if needed. */
-function clientCommand({ firstPort, tlsCaFile }: UpSettings): string {
+function clientCommand({ firstPort, tlsCaFile }: UpSettings, host: string): string {
   const tls = tlsCaFile === undefined ? '' : ` --tls-ca ${shellWord(tlsCaFile)}`
   // When run through npm or npx, `jwp` may not be on the PATH in another terminal.
   const jwp = process.env['npm_command'] === undefined ? 'jwp' : 'npx jwp'
-  return `${jwp} client -rp ${firstPort}${tls}`
+  const remote = host === 'localhost' ? '' : ` -rh ${shellWord(host)}`
+  return `${jwp} client${remote} -rp ${firstPort}${tls}`
 }
-
-const shellWord = (text: string): string =>
-  /^[\w./:@%+,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 
 const prefixStyles: readonly Style[] = ['cyan', 'magenta', 'yellow', 'green', 'blue', 'red']
 

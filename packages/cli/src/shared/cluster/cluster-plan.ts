@@ -11,7 +11,9 @@ export interface ServerPlan {
 }
 
 export interface ClusterPlan {
+  /** The host at which the servers reach each other. The clock is always on loopback. */
   readonly host: string
+  readonly bindHost?: string | undefined
   readonly clockPort: number
   /**
    * The runtime folder, which also holds the clock's ceiling; by default the user's shared one. A throwaway cluster
@@ -53,14 +55,17 @@ export function levelledPlan(options: {
   firstPort: number
   fanOut: number
   data?: string | undefined
+  bindHost?: string | undefined
 }): ClusterPlan {
   const ports = Array.from({ length: options.count }, (_, at) => options.firstPort + at)
   const secrets = keptSecrets(options.data, ports)
+  const { bindHost } = options
+  const host = bindHost === undefined || ['0.0.0.0', '::'].includes(bindHost) ? 'localhost' : bindHost
   const servers = ports.map((port, at) => ({
     name: `localhost:${port}`,
     port,
     secret: secrets.get(port)!,
     parent: at === 0 ? undefined : Math.floor((at - 1) / options.fanOut),
   }))
-  return { host: 'localhost', clockPort: options.clockPort, dataFolder: options.data, servers }
+  return { host, bindHost, clockPort: options.clockPort, dataFolder: options.data, servers }
 }

@@ -134,8 +134,13 @@ function serverArgv(plan: ClusterPlan, server: ServerPlan): string[] {
   const parent = parentOf(plan, server)
   return [
     'server',
-    ...argvOf(ownServerOptions, { listenPort: server.port, advertisedHost: plan.host, name: server.name }),
-    ...argvOf(addressOptions, { clocks: [{ hostname: plan.host, port: plan.clockPort }] }),
+    ...argvOf(ownServerOptions, {
+      listenPort: server.port,
+      advertisedHost: plan.host,
+      bindHost: plan.bindHost,
+      name: server.name,
+    }),
+    ...argvOf(addressOptions, { clocks: [{ hostname: 'localhost', port: plan.clockPort }] }),
     ...(parent ? argvOf(remoteOptions, { host: plan.host, port: parent.port }) : []),
     ...argvOf(dataOptions, { path: dataFolderOf(plan, `server-${server.port}`) }),
     ...(plan.serverFlags ?? []),

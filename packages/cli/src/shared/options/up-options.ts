@@ -3,6 +3,7 @@ import {
   defaultClockPort,
   defaultServerPort,
   defineOptions,
+  host,
   port,
   text,
   toggle,
@@ -24,6 +25,12 @@ export const upOptions = defineOptions({
     kind: port,
     default: defaultServerPort,
     help: 'Port of the first server; the others use the following ports',
+  },
+  bindHost: {
+    flag: 'bind',
+    kind: host('<address>'),
+    otherwise: 'loopback',
+    help: 'Address on which the servers listen; 0.0.0.0 or :: for all interfaces',
   },
   fanOut: {
     flag: 'fan-out',

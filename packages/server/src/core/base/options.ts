@@ -37,6 +37,8 @@ export interface CoreOptions {
    * be the same on all servers. Default: built-in accounts.
    */
   readonly outsideAccounts?: boolean | undefined
+  /** This server listens on more than loopback. Default: false. */
+  readonly reachesNetwork?: boolean | undefined
   readonly timing: Timing
   readonly limits: Limits
   /** Client limit and autoscaling. Default: unlimited. */

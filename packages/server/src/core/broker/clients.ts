@@ -48,6 +48,7 @@ export class Clients {
       ...{ id, freshToken, capabilities, addressGroup, isTrusted, certificate, heldBytes, reachedAt },
       protocol,
       remoteHost,
+      isRemote: opening.isRemote,
       openedMs: this.needs.time.nowMs,
       heardMs: this.needs.time.nowMs,
       isAsked: false,

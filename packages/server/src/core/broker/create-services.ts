@@ -1,5 +1,6 @@
 /** Builds the components that act on the broker's state: delivery, publishing, logins and operators' requests. */
 import { AccessChanges } from './acl/access-changes.js'
+import { SettingChanges } from './acl/setting-changes.js'
 import { Clients } from './clients.js'
 import { ControlEvents } from './delivery/control-events.js'
 import { FanOut } from './delivery/fan-out.js'
@@ -143,6 +144,7 @@ function createOperatorServices(services: ClientServices) {
   return {
     accountAdditions,
     accessChanges: new AccessChanges(services),
+    settingChanges: new SettingChanges(services),
     retentionChanges: new RetentionChanges(services),
     accountChanges: new AccountChanges({ ...services, accountAdditions }),
     removals: new Removals(services),

@@ -5,6 +5,7 @@ import { AuditTrail } from './accounts/audit-trail.js'
 import { Directory } from './accounts/directory.js'
 import { MemberRights } from './accounts/member-rights.js'
 import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
+import { Gatekeeper } from './acl/gatekeeper.js'
 import { OwnRules } from './acl/own-rules.js'
 import { Permissions } from './acl/permissions.js'
 import { ReadingRights } from './acl/reading-rights.js'
@@ -120,7 +121,7 @@ function createTables(common: Common, later: LaterComponents) {
     onFreed: () => later.tracker().wasForgotten(),
     onAnnouncedTruncated: () => later.streamTruncation().presenceTruncated(),
   })
-  const permissions = new Permissions({ platform, isOpen: options.limits.access === 'open' })
+  const permissions = new Permissions({ platform, isOpen: options.limits.access !== 'closed' })
   const purges = new Purges({ platform })
   const policies = new Policies({ ...common, purges })
   const clears = new RetainedClears({ clusterLevel })
@@ -225,6 +226,7 @@ function createSubscriberState(state: SessionState) {
     sessionOperations: new OperationBatcher<Operation>(state, 'session', operationsShape),
     readingRights,
     openReader: (request: ReadRequest) => new Reader(readerNeeds, request),
+    gatekeeper: new Gatekeeper(state),
     memberRights: new MemberRights(state),
     provisional: new ProvisionalAccounts(),
     isolation,

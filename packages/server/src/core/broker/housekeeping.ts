@@ -2,6 +2,7 @@
  * End-of-turn work, such as tracking which servers are alive and balancing clients between them. A turn that only
  * carried messages skips it, unless some of the work is waiting for the log.
  */
+import type { SettingChanges } from './acl/setting-changes.js'
 import type { ClientsTopic } from './publishing/clients-topic.js'
 import type { EventsTopic } from './publishing/events-topic.js'
 import type { Copier } from './history/copying/copier.js'
@@ -17,6 +18,7 @@ export interface HousekeepingNeeds extends DeliveryParts, Placement {
   readonly copier: Pick<Copier, 'advance'>
   readonly pages: Pick<Pages, 'flush'>
   readonly roomMembers: Pick<RoomMembers, 'flush' | 'hasPending'>
+  readonly settingChanges: Pick<SettingChanges, 'advance'>
   readonly sweep: Pick<MembershipSweep, 'flush'>
 }
 
@@ -29,6 +31,7 @@ export class Housekeeping {
    */
   beforeTraffic(): void {
     const { provisioning, capacity, takeovers, eventsTopic } = this.needs
+    this.needs.settingChanges.advance()
     // Autoscaling and admission run first, since a new server may provide client slots and an admitted client may
     // publish at once.
     provisioning.advance()

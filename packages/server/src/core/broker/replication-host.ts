@@ -39,6 +39,7 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
     finishedJobs: broker.finishedJobs,
     cursors: broker.cursors,
     stamps: takeovers,
+    settings: broker.settingChanges,
     messages: new PeerMessages({ ...broker, status }),
     linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
     shutdown: new Shutdown(broker),

@@ -15,11 +15,13 @@ export const accountOptions = defineOptions({
   anonymous: {
     flag: 'anonymous',
     kind: choice('allow', 'deny'),
-    default: 'allow',
+    otherwise:
+      'deny with --client-ca or external authentication, else as stored, else only from this machine',
     env: 'JWP_ANONYMOUS',
     group: groups.accounts,
     core: 'limits.anonymous',
     mustMatch: true,
+    isStored: true,
     help: 'Whether clients may log in without credentials',
   },
   mqttUnknownAsAnonymous: {
@@ -35,11 +37,13 @@ export const accountOptions = defineOptions({
   registration: {
     flag: 'registration',
     kind: choice('open', 'closed'),
-    default: 'open',
+    otherwise:
+      'as stored, else closed under --anonymous deny or --access closed, else only from this machine',
     env: 'JWP_REGISTRATION',
     group: groups.accounts,
     core: 'limits.registration',
     mustMatch: true,
+    isStored: true,
     help: 'Whether clients may register names, or only "jwp users add"; always closed with --client-ca or external authentication',
   },
   clientCa: {

@@ -50,8 +50,8 @@ export const ownServerOptions = defineOptions({
   bindHost: {
     flag: 'bind',
     kind: host('<address>'),
-    otherwise: 'all interfaces',
-    help: 'Local address to listen on and connect from',
+    otherwise: 'loopback, or all interfaces if -lh or --advertise names a network address',
+    help: 'Local address to listen on and connect from; 0.0.0.0 or :: for all interfaces',
   },
   name: {
     flag: 'name',
@@ -213,11 +213,12 @@ export const sharedServerOptions = defineOptions({
   access: {
     flag: 'access',
     kind: choice(...accessPolicies),
-    default: 'open',
+    otherwise: 'as stored, else open',
     env: 'JWP_ACCESS',
     group: groups.clients,
     core: 'limits.access',
     mustMatch: true,
+    isStored: true,
     help: 'Default policy when no ACL rule matches: open (allow) or closed (deny)',
   },
   maxSessions: {

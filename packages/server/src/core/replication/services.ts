@@ -90,7 +90,7 @@ export interface WriteServices {
     OwnEntries,
     'mayContinueRun' | 'publish' | 'publishActivity' | 'publishJson' | 'publishLines'
   >
-  readonly levelGate: Pick<LevelGate, 'mayOccur' | 'needsOperator' | 'open' | 'whyNot'>
+  readonly levelGate: Pick<LevelGate, 'isSupported' | 'mayOccur' | 'needsOperator' | 'open' | 'whyNot'>
   readonly restoration: Pick<NumberRestoration, 'restore'>
   readonly uplink: Pick<Uplink, 'awaitHeld' | 'publish'>
   readonly queue: Pick<OutboundQueue, 'all' | 'bytes' | 'has' | 'replace' | 'size'>

@@ -32,6 +32,7 @@ export type ClientTransport = {
     | 'onDrained'
     | 'dialect'
     | 'remoteHost'
+    | 'isRemote'
     | 'reachedAt'
     | 'certificate'
     | 'unsentBytes'

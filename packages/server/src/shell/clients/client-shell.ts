@@ -114,6 +114,7 @@ export class ClientShell {
       type: 'client-opened',
       client,
       remoteHost,
+      isRemote: connection.isRemote,
       protocol: 'onCommand' in connection ? (isVisitor ? 'http' : 'sse') : 'json',
       addressGroup: addressGroup(remoteHost),
       isTrusted: this.trusted.has(remoteHost),

@@ -4,6 +4,7 @@ import { asServerName, type Address, type ServerId } from '@jwp/protocol'
 import { coreSection, defaultClockPort, defaultHost } from '@jwp/protocol/options'
 import { defaultLimits, defaultTiming, reportEveryMsFor, type ServerOptions } from '@jwp/server/core'
 import { autoscaleOptions, serverOptions } from '@jwp/server/options'
+import { listenHostsOf, reachesNetwork } from '@jwp/transport/internal'
 import type { ServerProcessOptions } from './server-process-options.js'
 import { sharedSettings } from './shared-settings.js'
 
@@ -13,6 +14,8 @@ export type FoundAtStart = Pick<ServerOptions, 'self' | 'incarnation' | 'remote'
 export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart): ServerOptions {
   const { autoscale, balance, clock, minInSync = serverOptions.minInSync.default } = options
   const timing = coreSection(serverOptions, 'timing', options)
+  const outsideAccounts = (options.authCommand ?? options.authUrl ?? options.authJwtKey) !== undefined
+  const authenticates = outsideAccounts || options.clientCa !== undefined
   return {
     ...found,
     peers: peersOf(options, found),
@@ -26,11 +29,15 @@ export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart
     seed: randomBytes(4).readUInt32LE(),
     balance,
     strict: options.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,
-    outsideAccounts: [options.authCommand, options.authUrl, options.authJwtKey].some(
-      (given) => given !== undefined,
-    ),
+    outsideAccounts,
+    reachesNetwork: reachesNetwork(listenHostsOf(options.bindHost, options.advertisedHost)),
     timing: { ...defaultTiming, ...timing, reportEveryMs: reportEveryMsFor(timing.syncEveryMs) },
-    limits: { ...defaultLimits, ...coreSection(serverOptions, 'limits', options) },
+    limits: {
+      ...defaultLimits,
+      ...coreSection(serverOptions, 'limits', options),
+      // Authentication would protect nothing if clients could do without it, or register its users' names.
+      ...(authenticates && { anonymous: options.anonymous ?? 'deny', registration: 'closed' }),
+    },
     growth: {
       ...coreSection(serverOptions, 'growth', options),
       maxServers: autoscale && (autoscale.maxServers ?? autoscaleOptions.maxServers.default),

@@ -22,6 +22,7 @@ export function sharedSettings<Defined extends Options>(
   const values: Readonly<Record<string, unknown>> = settingsFrom(options, given)
   return Object.entries(options)
     .filter(([, { mustMatch, shouldMatch }]) => mustMatch ?? shouldMatch)
+    .filter(([name, { isStored }]) => isStored !== true || values[name] !== undefined)
     .map(([name, option]) => ({
       flag: flagName(option),
       ...compared(option, values[name]),

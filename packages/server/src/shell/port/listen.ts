@@ -1,10 +1,10 @@
 /** Opens the one port of a server, with the configured limits. */
 import type { X509Certificate } from 'node:crypto'
-import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { settingsFrom } from '@jwp/protocol/options'
 import { serverOptions } from '@jwp/server/options'
 import { AddressRanges, defaultAdmissionLimits, SharedPort, unauthenticatedLimit } from '@jwp/transport'
+import { listenHostsOf, listenOnAll } from '@jwp/transport/internal'
 import { connectionLimitOf } from '../options/heap-limit.js'
 import { CannotStart, type ServerProcessOptions } from '../options/server-process-options.js'
 
@@ -13,15 +13,14 @@ import { CannotStart, type ServerProcessOptions } from '../options/server-proces
  * @throws CannotStart if the port is unavailable
  */
 export async function checkPort(
-  options: Pick<ServerProcessOptions, 'listenPort' | 'bindHost'>,
+  options: Pick<ServerProcessOptions, 'listenPort' | 'bindHost' | 'advertisedHost'>,
 ): Promise<void> {
-  const probe = createServer()
-  try {
-    await once(probe.listen({ port: options.listenPort, host: options.bindHost }), 'listening')
-  } catch (error) {
-    throw cannotListen(options.listenPort, error)
-  }
-  await new Promise((resolve) => probe.close(resolve))
+  const { listenPort, bindHost, advertisedHost } = options
+  const hosts = listenHostsOf(bindHost, advertisedHost)
+  const probes = await listenOnAll(hosts, listenPort, createServer).catch((error: unknown) => {
+    throw cannotListen(listenPort, error)
+  })
+  await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))))
 }
 
 /** @throws CannotStart if an address is invalid, or the port is unavailable */
@@ -49,7 +48,7 @@ export async function listen(
         plainMqttPort: options.mqttPlain === true ? options.mqttPort : undefined,
         mqttMaxPacketBytes,
         advertisedPort: options.advertisedPort,
-        host: bindHost,
+        host: listenHostsOf(bindHost, options.advertisedHost),
         tls,
         clientCa,
         publicTls: options.publicTls,

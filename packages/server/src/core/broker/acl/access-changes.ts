@@ -9,10 +9,12 @@ import {
 } from '@jwp/protocol'
 import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
+import type { Gatekeeper } from './gatekeeper.js'
 import { forgottenPerEntry, keptResets, type ForgetBody } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
 import { copyOf, isMissingFrom, reminderOf } from './revocations.js'
 import { entryKindFor, storedKeyOf, type ShownRule } from '../common/stored-rules.js'
+import { settingAt } from '../common/stored-settings.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface AccessChange extends ShownRule {
@@ -22,6 +24,7 @@ export interface AccessChange extends ShownRule {
 
 export interface AccessChangesNeeds extends CommonParts {
   readonly permissions: Pick<Permissions, 'forgottenUpTo' | 'resetCount' | 'resets' | 'rowOf' | 'size'>
+  readonly gatekeeper: Pick<Gatekeeper, 'verdictOn' | 'whyNotKept'>
 }
 
 export class AccessChanges {
@@ -48,6 +51,7 @@ export class AccessChanges {
     const { verdict, by } = change
     const key = this.#keyOf(change)
     const whyNot =
+      this.#whyNotAllowed(key, verdict) ??
       this.#whyOverLimit(key, verdict) ??
       levelGate.open(key.filter === clientsTopic ? levelSix : entryKindFor(key))
     if (whyNot !== undefined) return outbox.push({ type: 'answer-operator', request, info: whyNot })
@@ -73,6 +77,14 @@ export class AccessChanges {
   #verdictOf(key: AccessKey): Verdict {
     const row = this.needs.permissions.rowOf(key)
     return row === undefined ? 'default' : verdictOf(row)
+  }
+
+  #whyNotAllowed(key: AccessKey, verdict: Verdict): string | undefined {
+    const { gatekeeper } = this.needs
+    if (settingAt(key) !== undefined) return `the filter ${key.filter} is reserved`
+    // Where the default is to allow, an allow rule for a group takes that name away from everyone else.
+    const reserves = verdict === 'allow' && key.may === 'group' && gatekeeper.verdictOn('access') !== 'deny'
+    return verdict === 'deny' || reserves ? gatekeeper.whyNotKept('rule') : undefined
   }
 
   #whyOverLimit(key: AccessKey, verdict: Verdict): string | undefined {

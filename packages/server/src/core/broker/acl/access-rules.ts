@@ -22,9 +22,10 @@ import {
 } from '@jwp/protocol'
 import { clientsTopic, isSystemTopic, roomOf } from '@jwp/protocol/internal'
 import { RuleIndex } from './rule-index.js'
-import { RuleSet, type Search, type VersionedRule, type Visits } from './rule-set.js'
+import { holds, RuleSet, type Search, type VersionedRule, type Visits } from './rule-set.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
+import { settingAt } from '../common/stored-settings.js'
 import { firstWhere } from '../common/first-where.js'
 
 /** A string is a user name, and stands for a login without a client id or per-login rules. */
@@ -50,14 +51,19 @@ export class AccessRules {
   #latest = new Map<string, VersionedRule>()
   /** Counts of the rules that deny each action, allow subscribing to each system topic, or reserve all group names. */
   #counts = { publish: 0, subscribe: 0, group: 0, events: 0, clients: 0, allNames: 0 }
+  /** The versions in which the cluster's stored setting is `--access closed`. Shared like `#rules`. */
+  #closings: VersionedRule[] = []
+  /** Whether to allow what no rule matches. */
+  #isOpen: boolean
 
-  /** @param isOpen allow when no rule matches */
+  /** @param mayBeOpen false to deny when no rule matches, whatever the cluster's stored setting is */
   constructor(
     rows: Iterable<AccessRow>,
-    private readonly isOpen: boolean,
+    private readonly mayBeOpen: boolean,
     private readonly visits: Visits = { count: 0 },
   ) {
     for (const row of rows) this.#add(row)
+    this.#isOpen = this.#isOpenNow()
   }
 
   /**
@@ -65,10 +71,10 @@ export class AccessRules {
    */
   static timeline(
     rows: readonly AccessRow[],
-    isOpen: boolean,
+    mayBeOpen: boolean,
     visits?: Visits,
   ): (index: LogIndex) => AccessRules {
-    const all = new AccessRules([], isOpen, visits)
+    const all = new AccessRules([], mayBeOpen, visits)
     for (const row of rows) {
       all.version = 0
       for (const [until, verdict] of row.earlier ?? []) {
@@ -80,7 +86,7 @@ export class AccessRules {
     const changes = [0, ...rows.flatMap(({ earlier = [] }) => earlier.map(([until]) => until))].sort(
       (a, b) => a - b,
     )
-    let last = all
+    let last = all.#at(all.version)
     return (index) => {
       const version = changes[firstWhere(changes, (change) => change > index) - 1]!
       return version === last.version ? last : (last = all.#at(version))
@@ -104,19 +110,26 @@ export class AccessRules {
     if (before !== undefined) {
       before.until = next.version
       this.#latest.delete(accessKeyOf(row))
-      next.#count(row.may, before, -1)
+      if (settingAt(row) === undefined) next.#count(row.may, before, -1)
     }
     next.#add(row)
+    next.#isOpen = next.#isOpenNow()
     return next
   }
 
   #at(version: number): AccessRules {
-    const rules = new AccessRules([], this.isOpen, this.visits)
+    const rules = new AccessRules([], this.mayBeOpen, this.visits)
     rules.version = version
     rules.#rules = this.#rules
     rules.#latest = this.#latest
     rules.#counts = { ...this.#counts }
+    rules.#closings = this.#closings
+    rules.#isOpen = rules.#isOpenNow()
     return rules
+  }
+
+  #isOpenNow(): boolean {
+    return this.mayBeOpen && !this.#closings.some((closing) => holds(closing, this.version))
   }
 
   #add(row: AccessRow, verdict: Verdict = verdictOf(row), until = Infinity): void {
@@ -124,8 +137,11 @@ export class AccessRules {
     if (verdict === 'default') return
     const rule = versioned(ruleOf(filter, verdict, hasPlaceholders), this.version, until)
     this.visits.count += visitsPerIndexedRule
-    this.#rules[may].add(who, rule)
     this.#latest.set(accessKeyOf(row), rule)
+    const setting = settingAt(row)
+    if (setting === 'access' && rule.isDenying) this.#closings.push(rule)
+    if (setting !== undefined) return
+    this.#rules[may].add(who, rule)
     this.#count(may, rule, 1)
   }
 
@@ -140,7 +156,15 @@ export class AccessRules {
   restricts(may: AccessKind, own?: readonly SessionRule[]): boolean {
     // A rule that opens `$sys/events` to some users leaves it forbidden to the others.
     if (may === 'subscribe' && this.opensEvents) return true
-    return !this.isOpen || this.#counts[may] > 0 || ownRules(own, may)?.deny.isEmpty === false
+    return !this.isOpenTo(own) || this.#counts[may] > 0 || ownRules(own, may)?.deny.isEmpty === false
+  }
+
+  /**
+   * Whether what no rule matches is allowed. The issuer of a login that brings allow rules means them as its limits.
+   * @param own the rules of a login
+   */
+  isOpenTo(own: readonly SessionRule[] | undefined): boolean {
+    return this.#isOpen && indexedRulesOf(own)?.hasAllow !== true
   }
 
   /** @param topic undefined for a broadcast */
@@ -157,14 +181,14 @@ export class AccessRules {
       index.matches(subject.username, verdict === 'deny', name, this.version) ||
       this.#has(may, verdict, search, index.withPlaceholders)
     // If a dead letter's original topic was too long to keep, only an explicit rule can allow access.
-    return !has('deny') && ((origin !== '' && this.#isOpenFor(name)) || has('allow'))
+    return !has('deny') && ((origin !== '' && this.#isOpenFor(subject, name)) || has('allow'))
   }
 
   /**
    * The user names and client ids that might read this topic, ignoring per-login rules. Undefined if any client might.
    */
   readerNamesOf(topic: string): readonly string[] | undefined {
-    if (this.isOpen || isReservedTopic(topic)) return undefined
+    if (this.#isOpen || isReservedTopic(topic)) return undefined
     return this.#rules.subscribe.usersOf(topic, this.version)?.concat(topic.split('/'))
   }
 
@@ -174,7 +198,7 @@ export class AccessRules {
     if (!this.#needsRules('subscribe', subject, filter)) return filter === eventsTopic
     return (
       this.#covers(subject, 'deny', filter) ||
-      (!this.#isOpenFor(filter) && !this.#overlaps(subject, 'allow', filter))
+      (!this.#isOpenFor(subject, filter) && !this.#overlaps(subject, 'allow', filter))
     )
   }
 
@@ -182,13 +206,14 @@ export class AccessRules {
   opens(subject: Subject, filter: string): boolean {
     return (
       !this.#overlaps(subject, 'deny', filter) &&
-      (this.#isOpenFor(filter) || coverTogether((part) => this.#covers(subject, 'allow', part), filter))
+      (this.#isOpenFor(subject, filter) ||
+        coverTogether((part) => this.#covers(subject, 'allow', part), filter))
     )
   }
 
   readBoundsOf(subject: Subject): ReadBounds {
     const denies = (filter: string): boolean => this.#covers(subject, 'deny', filter)
-    if (this.isOpen) return { allowed: undefined, denies }
+    if (this.isOpenTo(subject.rules)) return { allowed: undefined, denies }
     const sets = [ownRules(subject.rules, 'subscribe')?.allow]
     this.#rules.subscribe.all.allow.some(subject.username, (set) => sets.push(set) < 0)
     return { allowed: sets.flatMap((set) => set?.filtersFor(subject, this.version) ?? []), denies }
@@ -196,10 +221,11 @@ export class AccessRules {
 
   allowsPresence(subject: Subject): boolean {
     const search = this.#search(subject, storedPresenceFilter, true, (each) => each === storedPresenceFilter)
-    return !this.#has('subscribe', 'deny', search) && (this.isOpen || this.#has('subscribe', 'allow', search))
+    if (this.#has('subscribe', 'deny', search)) return false
+    return this.isOpenTo(subject.rules) || this.#has('subscribe', 'allow', search)
   }
 
-  /** Any client may use a group name that no allow rule of the cluster mentions, even if the default is to deny. */
+  /** Even if the default is to allow, a name that an allow rule of the cluster mentions needs a rule. */
   allowsGroup(subject: Subject, name: string): boolean {
     const searches = [
       this.#search(subject, name, true, (filter) => filter === name),
@@ -207,7 +233,7 @@ export class AccessRules {
     ]
     const has = (verdict: Decision): boolean => searches.some((search) => this.#has('group', verdict, search))
     const isReserved = this.#counts.allNames > 0 || this.#rules.group.allowsSome(name, this.version)
-    return !has('deny') && (!isReserved || has('allow'))
+    return !has('deny') && ((this.isOpenTo(subject.rules) && !isReserved) || has('allow'))
   }
 
   /**
@@ -219,8 +245,8 @@ export class AccessRules {
   }
 
   /** The default when no rule matches. */
-  #isOpenFor(name: string): boolean {
-    return this.isOpen && !isSystemTopic(name)
+  #isOpenFor({ rules }: Subject, name: string): boolean {
+    return this.isOpenTo(rules) && !isSystemTopic(name)
   }
 
   #covers(subject: Subject, verdict: Decision, filter: string): boolean {
@@ -268,19 +294,25 @@ const ruleOfLogin = ({ may, filter, verdict }: SessionRule): Rule =>
   ruleOf(storedFilterOf({ may, filter }), verdict, hasPlaceholderIn(filter))
 
 type LoginRules = Record<Decision, RuleSet>
-const loginRulesCache = new WeakMap<readonly SessionRule[], Partial<Record<AccessKind, LoginRules>>>()
+type IndexedRules = Partial<Record<AccessKind, LoginRules>> & { readonly hasAllow: boolean }
+const loginRulesCache = new WeakMap<readonly SessionRule[], IndexedRules>()
 
 function ownRules(own: readonly SessionRule[] | undefined, kind: AccessKind): LoginRules | undefined {
+  return indexedRulesOf(own)?.[kind]
+}
+
+function indexedRulesOf(own: readonly SessionRule[] | undefined): IndexedRules | undefined {
   if (own === undefined || own.length === 0) return undefined
   let rules = loginRulesCache.get(own)
   if (rules === undefined) {
-    loginRulesCache.set(own, (rules = {}))
+    rules = { hasAllow: own.some(({ verdict }) => verdict === 'allow') }
+    loginRulesCache.set(own, rules)
     for (const rule of own) {
       const sets = (rules[rule.may] ??= { allow: new RuleSet(false), deny: new RuleSet(false) })
       sets[rule.verdict].add(versioned(ruleOfLogin(rule), 0, Infinity))
     }
   }
-  return rules[kind]
+  return rules
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   type LogIndex,
   type Platform,
   type PublisherMark,
+  type Verdict,
 } from '@jwp/protocol'
 import { AccessRules } from './access-rules.js'
 import { afterForgetting, forgetBodyShape, forgottenKey, isKnown, isReset } from './forgotten-rules.js'
@@ -24,11 +25,12 @@ import type { Restart, TableChanges, Tables } from '../../replication/services.j
 import { firstWhere } from '../common/first-where.js'
 import { bodyOf } from '../common/keyed-table.js'
 import type { DroppedEntries, Republish, StoredTable, TableProjection } from '../common/projection.js'
+import { keyOfSetting, settingAt, type StoredSetting } from '../common/stored-settings.js'
 import { withEarlierVerdicts } from './earlier-verdicts.js'
 
 export interface PermissionsNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
-  /** Allow when no rule matches. */
+  /** Allow when no rule matches, unless the cluster has stored `--access closed`. */
   readonly isOpen: boolean
 }
 
@@ -92,6 +94,16 @@ export class Permissions implements TableProjection {
   /** The number of rules in force. */
   get size(): number {
     return this.#counts.rules
+  }
+
+  /** The rules in force, without the tombstones and the stored settings. */
+  rulesInForce(): AccessRow[] {
+    return [...this.#table.values()].filter(isRule)
+  }
+
+  setting(name: StoredSetting): Verdict {
+    const row = this.rowOf(keyOfSetting(name))
+    return row === undefined ? 'default' : verdictOf(row)
   }
 
   get resetCount(): number {
@@ -215,7 +227,7 @@ export class Permissions implements TableProjection {
   #count(row: AccessRow | undefined, sign: 1 | -1): void {
     if (row === undefined) return
     if (isReset(row)) this.#counts.resets += sign
-    else if (verdictOf(row) !== 'default') this.#counts.rules += sign
+    else if (isRule(row)) this.#counts.rules += sign
   }
 
   truncateTo(end: LogIndex): void {
@@ -270,6 +282,10 @@ export class Permissions implements TableProjection {
     for (const step of this.#steps.slice(0, steps)) applyStep(table, step)
     return table
   }
+}
+
+function isRule(row: AccessRow): boolean {
+  return verdictOf(row) !== 'default' && settingAt(row) === undefined
 }
 
 function applyStep(table: Map<string, AccessRow>, { row, forgotten = [] }: Step): void {

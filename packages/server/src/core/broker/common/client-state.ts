@@ -81,6 +81,8 @@ export interface NumberedSession {
 export interface ClientOpening {
   readonly client: ClientId
   readonly remoteHost?: string
+  /** The client is on another machine, or behind a proxy. Default: false. */
+  readonly isRemote?: boolean
   /** Default: `json`. */
   readonly protocol?: ClientProtocol
   /** The key for per-address limits; undefined: no such limits. */
@@ -154,6 +156,8 @@ export interface ClientState {
   readonly capabilities: Capabilities
   readonly protocol?: ClientProtocol | undefined
   readonly remoteHost?: string | undefined
+  /** The client is on another machine, or behind a proxy. */
+  readonly isRemote?: boolean | undefined
   /** The key for per-address limits, or undefined if the client is exempt. */
   readonly addressGroup: string | undefined
   /** The address is shared by many users, so failed logins are limited only per user name. */

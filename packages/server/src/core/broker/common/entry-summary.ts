@@ -16,6 +16,7 @@ import {
   type Platform,
 } from '@jwp/protocol'
 import { shownRuleOf } from './stored-rules.js'
+import { settingAt, settingText } from './stored-settings.js'
 
 /** Maximum length of a quoted body, in characters. */
 const maxQuotedLength = 200
@@ -56,6 +57,9 @@ export function operatorActionIn(
     if (kind === 'barrier') return actionShape(value, kind)
     if (kind === 'access' || kind === 'rule') {
       const { by = '', ...change } = accessBodyShape(value, kind)
+      const setting = settingAt(change)
+      if (setting !== undefined && change.verdict !== 'default')
+        return { by, says: settingText(setting, change.verdict) }
       const { verdict, may, filter, who } = shownRuleOf(change, change.verdict)
       return { by, says: `${verdict === 'default' ? 'reset' : verdict} ${may} ${filter} --who ${who}` }
     }

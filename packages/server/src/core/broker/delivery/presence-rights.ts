@@ -4,6 +4,7 @@ import type { LogProjection } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
 import { isPlaceholder, storedPresenceFilter } from '../common/stored-rules.js'
+import { settingAt } from '../common/stored-settings.js'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { DeliveryParts } from './parts.js'
 
@@ -38,6 +39,7 @@ export class PresenceRights implements LogProjection, SessionListener {
     if (kind !== 'access' && kind !== 'rule') return
     const { permissions, readingRights, sessions } = this.needs
     const row = permissions.changeAt(index)
+    if (row !== undefined && settingAt(row) === 'access') return this.#checkAll()
     if (row?.may !== 'subscribe' || !mayNamePresence(row.filter)) return
     const named = readingRights.clientsOf(row.who)
     if (named === undefined) return this.#checkAll()

@@ -29,6 +29,7 @@ import { beginningOf, isAskingFor, type ReplayBeginning } from './replay-start.j
 import type { ReplayRequest } from './replay.js'
 import type { Replays } from './replays.js'
 import type { SessionListener } from '../common/session-listener.js'
+import { settingAt } from '../common/stored-settings.js'
 import type { DeliveryParts } from './parts.js'
 
 /** A replay that precedes live messages, and its description for the client. */
@@ -86,19 +87,22 @@ export class Subscribing implements SessionListener {
    * @returns the cost of the last step
    */
   *accessChanged(clients: ReadonlySet<ClientId>, index: LogIndex): Steps<number> {
-    const { topicReaders, permissions, readingRights, sessions } = this.needs
+    const { topicReaders, permissions, readingRights, ownRules, sessions } = this.needs
     const row = permissions.changeAt(index)
     if (row?.may !== 'subscribe') return 0
     const [before, now] = [permissions.at(index - 1), permissions.at(index)]
     const [didRestrict, restricts] = [before.restricts('subscribe'), now.restricts('subscribe')]
-    if (!restricts && !didRestrict && !before.opensClients) return 0
+    const setting = settingAt(row)
+    if (setting !== undefined && setting !== 'access') return 0
+    if (!restricts && !didRestrict && !before.opensClients && !ownRules.exist) return 0
     // A login's rule opens `$sys/events` only while reading is restricted, so any change may end that.
     const closesEvents = didRestrict && !restricts
     if (verdictOf(row) === 'allow' && !closesEvents) return 0
     // As a deny rule, it has its widest filters.
     const rule = ruleOf(row.filter, 'deny', row.hasPlaceholders === true)
-    const username = closesEvents ? undefined : userOf(row.who)
-    const named = closesEvents ? undefined : readingRights.clientsOf(row.who)
+    const isForAll = closesEvents || setting === 'access'
+    const username = isForAll ? undefined : userOf(row.who)
+    const named = isForAll ? undefined : readingRights.clientsOf(row.who)
     if (named !== undefined && named.size < clients.size && ![...named].some((id) => clients.has(id)))
       return named.size * compareUs
     let costUs = 0
@@ -114,7 +118,7 @@ export class Subscribing implements SessionListener {
       costUs += clientUs
       for (const filter of topicReaders.filtersOf(id)) {
         const name = roomOf(filter)
-        if (mayOverlap(rule, who, name) || (closesEvents && name === eventsTopic)) {
+        if (setting === 'access' || mayOverlap(rule, who, name) || (closesEvents && name === eventsTopic)) {
           const { spentUs } = permissions
           if (now.deniesWholeFilter(who, filter) && !before.deniesWholeFilter(who, filter)) lost.push(filter)
           costUs += checkUs + permissions.spentUs - spentUs

@@ -2,7 +2,8 @@
  * ACL checks for joining a group. A member takes jobs away from the others, so it needs permission for the whole
  * filter.
  */
-import { filtersOverlap, isDeadLetterTopic, refusal, type Refusal } from '@jwp/protocol'
+import { anonymous, filtersOverlap, isDeadLetterTopic, refusal, type Refusal } from '@jwp/protocol'
+import { shellWord } from '@jwp/protocol/internal'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { Subject } from '../acl/rule.js'
 import type { Groups } from './groups.js'
@@ -18,7 +19,10 @@ export function whyNoMember(
   if (![filter, ...originsOf(filter, groups)].every((each) => rules.opens(subject, each)))
     return refusal('forbidden', 'no permission to read this filter: a group needs permission for all of it')
   if (rules.allowsGroup(subject, name)) return undefined
-  return refusal('forbidden', `no permission to use the group name ${JSON.stringify(name)}`)
+  const who = subject.username === anonymous ? anonymous : `user:${subject.username}`
+  const command = `jwp access allow group ${shellWord(name)} --who ${shellWord(who)}`
+  const remedy = `an operator can allow it with: ${command}`
+  return refusal('forbidden', `no permission to use the group name ${JSON.stringify(name)}; ${remedy}`)
 }
 
 /** The original topics of the dead letters that this filter selects from the existing groups. */

@@ -1,8 +1,9 @@
 /**
- * Ends sessions whose user was banned, deleted or kicked, changed password, or lost a name conflict. All servers do so
- * at the same log index.
+ * Ends sessions whose user was banned, deleted or kicked, changed password, or lost a name conflict, and anonymous
+ * sessions once the cluster denies them. All servers do so at the same log index.
  */
 import {
+  anonymous,
   maxOperatorWordsLength,
   maybe,
   record,
@@ -17,6 +18,7 @@ import {
 } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { bodyOf } from '../common/keyed-table.js'
+import { settingAt } from '../common/stored-settings.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
@@ -55,6 +57,8 @@ export class Dismissals implements LogProjection {
   apply(entry: LogEntry, index: LogIndex): void {
     const { kind, body } = entry
     if (kind === 'barrier' && body.length > 0) return this.#kickConnection(entry)
+    const row = kind === 'access' ? this.needs.permissions.changeAt(index) : undefined
+    if (row !== undefined && settingAt(row) === 'anonymous') return this.#dismissAnonymous()
     const change = kind === 'account' ? this.needs.amendments.changeAt(index) : undefined
     if (change === undefined) return
     if (change.does === 'kick') this.#kick(change)
@@ -76,7 +80,15 @@ export class Dismissals implements LogProjection {
 
   endRestart(): void {
     this.#dismiss(() => true)
+    this.#dismissAnonymous()
     this.#recordClients()
+  }
+
+  #dismissAnonymous(): void {
+    const { sessions, gatekeeper } = this.needs
+    if (gatekeeper.verdictOn('anonymous') !== 'deny') return
+    for (const client of [...sessions.all()])
+      if (client.member?.username === anonymous) this.#end(client, gatekeeper.whyNoAnonymous(client)!)
   }
 
   #recordClients(): void {

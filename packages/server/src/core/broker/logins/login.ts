@@ -5,6 +5,7 @@
 import {
   anonymous,
   clientProtocolVersions,
+  isLoopbackHost,
   maxDevicesPerUser,
   noVersionInCommon,
   recipientOf,
@@ -134,17 +135,14 @@ class LoginAttempt {
   }
 
   begin(): void {
-    const { loginGuard, authentication, directory, options } = this.needs
+    const { loginGuard, authentication, directory } = this.needs
     const { username, token, ticket } = this.#request
     // No account has an empty password, so the check then only tells whether the name is registered.
     const secret = this.#request.secret ?? (this.#mayFallBack ? '' : undefined)
     const certified = memberByCertificate(this.client, this.#request, directory)
     if (certified !== undefined)
       return 'code' in certified ? this.#refuse(certified) : this.#acceptCertificate(certified)
-    if (username === anonymous)
-      return options.limits.anonymous === 'deny'
-        ? this.#refuse(refusal('not-logged-in', 'this cluster does not accept anonymous clients'))
-        : this.#requestSlot({ username, secret: undefined, verifier: undefined })
+    if (username === anonymous) return this.#continueAnonymously()
     if (secret === undefined && token === undefined)
       return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
     // A login with a valid ticket is not throttled as a guess, and needs no password hash.
@@ -162,8 +160,9 @@ class LoginAttempt {
    * a user exists.
    */
   get #mayFallBack(): boolean {
-    const { limits, outsideAccounts } = this.needs.options
-    return this.#features.fallsBackToAnonymous && limits.anonymous === 'allow' && outsideAccounts !== true
+    const { options, gatekeeper } = this.needs
+    if (!this.#features.fallsBackToAnonymous || options.outsideAccounts === true) return false
+    return gatekeeper.verdictOn('anonymous') !== 'deny'
   }
 
   #fallBack(username: string, secret: string): void {
@@ -173,6 +172,12 @@ class LoginAttempt {
     if (ban !== undefined) return this.#refuse(ban)
     this.#unknownName = username
     this.#request = { ...this.#request, username: anonymous, secret: undefined }
+    this.#continueAnonymously()
+  }
+
+  #continueAnonymously(): void {
+    const whyNot = this.needs.gatekeeper.whyNoAnonymous(this.client)
+    if (whyNot !== undefined) return this.#refuse(whyNot)
     this.#requestSlot({ username: anonymous, secret: undefined, verifier: undefined })
   }
 
@@ -282,7 +287,7 @@ class LoginAttempt {
     const { resume, ticket } = this.#request
     const { client } = this
     const isKnown = client.member?.username === member.username && client.member.device === member.device
-    client.features = this.#features
+    client.features = this.#isConfinedHere(member) ? { ...this.#features, isPinned: true } : this.#features
     if (resume !== undefined && isNumbered(this.#features)) {
       if (!numbered.isOwn(resume, member.username))
         return this.#refuse(refusal('bad-session', 'that session belongs to another client'))
@@ -300,6 +305,13 @@ class LoginAttempt {
     if (isNamed && !isKnown && lineage === undefined) this.#announce(member)
     else if (isKnown) this.#enter(member, undefined)
     else this.#catchUp(member, isNamed)
+  }
+
+  /** Whether the client is admitted only for being on this machine, so that a redirect would get it refused. */
+  #isConfinedHere({ username }: Member): boolean {
+    const { options, gatekeeper, self } = this.needs
+    if (username !== anonymous || options.reachesNetwork !== true) return false
+    return !isLoopbackHost(self.address.host) && gatekeeper.verdictOn('anonymous') === 'default'
   }
 
   #announce(member: Member): void {
@@ -375,6 +387,9 @@ class LoginAttempt {
     const name = this.#unknownName
     if (memberRights.whyNot(member) !== undefined || (name !== undefined && this.needs.directory.find(name)))
       return this.#refuse(unavailable(`the account ${name ?? member.username} has just changed, try again`))
+    // A client that resumes its session may have been checked before this server had the cluster's settings.
+    const unwelcome = member.username === anonymous && this.needs.gatekeeper.whyNoAnonymous(this.client)
+    if (unwelcome) return this.#refuse(unwelcome)
     const overQuota =
       this.needs.numbered.whyNotRestore(this.client, this.#request) ??
       claimConnectionQuota(this.needs, this.client, member, this.#request.choice?.filters)

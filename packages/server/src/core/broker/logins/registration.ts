@@ -47,12 +47,11 @@ export class Registration implements LogProjection {
   }
 
   #whyNot(client: ClientState, username: string, secret: string | undefined): Refusal | undefined {
-    const { options, directory, quotas, loginGuard } = this.needs
+    const { options, gatekeeper, directory, quotas, loginGuard } = this.needs
     if (options.outsideAccounts === true)
       return notRegistered(username, 'external-accounts', 'the accounts of this cluster are kept elsewhere')
-    // With client certificates, anyone could otherwise take a device's name, and its permissions.
-    if (options.limits.registration === 'closed' || hasExternalUsers(options))
-      return notRegistered(username, 'forbidden', 'registration is closed, ask an operator for an account')
+    const whyClosed = gatekeeper.whyNoRegistration(client)
+    if (whyClosed !== undefined) return notRegistered(username, 'forbidden', whyClosed)
     const whyNotName = whyNoName(username)
     if (whyNotName !== undefined) return refusal('bad-name', `${username} ${whyNotName}`)
     if (secret === undefined) return refusal('bad-password', `${username} needs a secret to be registered`)
@@ -61,6 +60,8 @@ export class Registration implements LogProjection {
     if (directory.find(username) !== undefined) return nameTaken(username)
     const ban = directory.banOf(username)
     if (ban !== undefined) return banned({ username, ban })
+    const whyReserved = gatekeeper.whyReserved(username)
+    if (whyReserved !== undefined) return notRegistered(username, 'forbidden', whyReserved)
     const overQuota = quotas.users.whyNot(unknownOwner, 1)
     if (overQuota !== undefined) return notRegistered(username, 'no-room', overQuota)
     const wait = loginGuard.whyNot(client, username)

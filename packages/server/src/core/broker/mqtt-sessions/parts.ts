@@ -3,6 +3,7 @@ import type { Amendments } from '../accounts/amendments.js'
 import type { Directory } from '../accounts/directory.js'
 import type { MemberRights } from '../accounts/member-rights.js'
 import type { ProvisionalAccounts } from '../accounts/provisional-accounts.js'
+import type { Gatekeeper } from '../acl/gatekeeper.js'
 import type { OwnRules } from '../acl/own-rules.js'
 import type { Permissions } from '../acl/permissions.js'
 import type { ReadingRights } from '../acl/reading-rights.js'
@@ -22,6 +23,7 @@ export interface TableParts extends SessionParts {
   readonly provisional: ProvisionalAccounts
   readonly memberRights: MemberRights
   readonly permissions: Permissions
+  readonly gatekeeper: Gatekeeper
   readonly ownRules: OwnRules
   readonly readingRights: ReadingRights
   readonly retained: Retained

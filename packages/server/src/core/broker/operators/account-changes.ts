@@ -75,6 +75,8 @@ export class AccountChanges {
     if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
       return `${keptElsewhere(username)}: change it there, or ban it here`
     switch (change.does) {
+      case 'ban':
+        return this.needs.gatekeeper.whyNotKept('ban')
       case 'unban':
         return ban === undefined ? `${username} is not banned` : undefined
       case 'kick':

@@ -49,6 +49,7 @@ const grantedByToken: readonly SessionRule[] = [
   '$user/#',
   '$session/#',
   '$SYS/#',
+  '$dead/#',
 ].flatMap((filter) => (['publish', 'subscribe'] as const).map((may) => ({ may, filter, verdict: 'allow' })))
 
 /** Entry kinds that neither grant access nor act on behalf of a user. */
@@ -182,12 +183,20 @@ export class EntryRules {
   /** The name is not banned, and is free in the cluster or belongs to the same account. */
   #admitsUser(username: string | undefined): boolean {
     if (username === undefined) return false
-    if (username === anonymous) return true
-    const { directory, amendments } = this.needs
+    const { directory, amendments, gatekeeper } = this.needs
+    if (username === anonymous) return gatekeeper.verdictOn('anonymous') !== 'deny'
     const owner = directory.find(username)
-    if (owner === undefined) return externalUser(username, amendments).ban === undefined
+    if (owner === undefined)
+      return externalUser(username, amendments).ban === undefined && !this.#mayBeIntruder(username)
     const accounts = this.#accounts.get(username)
     return owner.ban === undefined && accounts?.size === 1 && accounts.has(owner.account)
+  }
+
+  /** Whether a client may have registered this name at the joining server, although the cluster would have refused. */
+  #mayBeIntruder(username: string): boolean {
+    const { gatekeeper } = this.needs
+    if (!this.#accounts.has(username) || gatekeeper.closesRegistrationItself) return false
+    return gatekeeper.registration === 'deny' || gatekeeper.whyReserved(username) !== undefined
   }
 
   #admitsAccountChange(change: AccountBody): boolean {

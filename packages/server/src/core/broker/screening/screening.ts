@@ -19,6 +19,7 @@ import type { EntryScreen, ReplicationHost } from '../../replication/host.js'
 import type { Republish } from '../common/projection.js'
 import type { RetainedChange, UnmergedChanges } from '../common/retained-change.js'
 import type { ClientState } from '../common/client-state.js'
+import { storedSettings } from '../common/stored-settings.js'
 import { EntryRules, neutralKinds, type EntryRulesNeeds } from './entry-rules.js'
 import { screenHistory, type ScreenHistoryNeeds } from './screen-history.js'
 
@@ -57,6 +58,7 @@ export class Screening implements Screens {
     const { directory, permissions, amendments, log, commit } = this.needs
     if (directory.size > 0 || permissions.size > 0 || log.last - commit.applied > maxSearchedEntries)
       return true
+    if (storedSettings.some((setting) => permissions.setting(setting) === 'deny')) return true
     for (const run of log.mixedRunsBetween(commit.applied + 1, log.last))
       if (ruleKinds.includes(run.kind)) return true
     return amendments.rows()[Symbol.iterator]().next().done !== true

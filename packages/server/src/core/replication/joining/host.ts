@@ -9,6 +9,8 @@ export interface JoiningHost {
     stampForChildren(): { readonly resumedStamp?: number }
     sawStamp(stamp: number | undefined): void
   }
+  /** A server that joined before these are in the log would catch up without them, and admit anyone. */
+  readonly settings: { readonly hasUnloggedRestriction: boolean }
   /** The broker's steps in a graceful shutdown. */
   readonly shutdown: {
     begin(): void

@@ -63,7 +63,7 @@ type Decision =
   | { readonly ok: false; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'>; readonly apart?: string }
 
 export interface JoinRequestsNeeds extends Pick<Shared, 'options' | 'outbox' | 'self' | 'time'> {
-  readonly host: Pick<JoiningHost, 'stamps'>
+  readonly host: Pick<JoiningHost, 'settings' | 'stamps'>
   readonly links: Pick<LinkTable, 'admit' | 'close' | 'get' | 'send'>
   readonly children: Pick<Children, 'add' | 'drop' | 'isFull' | 'named' | 'sample' | 'sendOneMoreBelow'>
   readonly deadpool: Pick<Deadpool, 'contacts' | 'heardOf' | 'met' | 'path' | 'renewed'>
@@ -176,8 +176,8 @@ export class JoinRequests {
 
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
-    const { forks, log } = this.needs
-    const why = forks.whyRefuse(requester, address)
+    const { forks, host, log } = this.needs
+    const why = host.settings.hasUnloggedRestriction ? 'busy' : forks.whyRefuse(requester, address)
     return why === undefined
       ? { ok: true, rootLineage: log.lineage, hasRules: forks.hasRules() }
       : refuse(why)

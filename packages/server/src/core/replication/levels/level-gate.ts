@@ -56,6 +56,11 @@ export class LevelGate {
     return needed <= clusterLevel.now || (!knowsWholeLog && this.#risesOnNeedTo(needed))
   }
 
+  /** Whether all servers of this tree support the level, whatever the cluster's level is. */
+  isSupported(level: number): boolean {
+    return level <= this.needs.supportedLevels.whole().speaks
+  }
+
   #risesOnNeedTo(level: number): boolean {
     return this.needs.options.limits.level !== 'keep' && level <= this.needs.supportedLevels.oldest
   }

@@ -1,6 +1,7 @@
 /** Presents HTTP requests to the server as a client connection. */
 import type { IncomingMessage } from 'node:http'
-import { certificateOf, hostOf, reachedAtOf } from '@jwp/lines'
+import { certificateOf, hostOf, isFromThisMachine, reachedAtOf } from '@jwp/lines'
+import { isForwarded } from '@jwp/transport/internal'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
 import { sseMessages, type StreamEvent } from '@jwp/server/core'
 import type { MessageBatch } from '../../../core/broker/common/stream-event.js'
@@ -26,6 +27,7 @@ export class HttpClient implements ClientTransport {
   onDrained: ClientTransport['onDrained']
   readonly dialect = 'lines'
   readonly remoteHost: string
+  readonly isRemote: boolean
   readonly reachedAt: string
   readonly certificate: ClientTransport['certificate']
   readonly heldBytes: number
@@ -36,8 +38,9 @@ export class HttpClient implements ClientTransport {
   #isPaused = false
   #isOver = false
 
-  constructor({ socket, url = '', rawHeaders }: IncomingMessage, handlers: HttpClientHandlers) {
+  constructor({ socket, url = '', headers, rawHeaders }: IncomingMessage, handlers: HttpClientHandlers) {
     this.remoteHost = hostOf(socket)
+    this.isRemote = isForwarded({ headers }) || !isFromThisMachine(socket)
     this.reachedAt = reachedAtOf(socket)
     this.certificate = certificateOf(socket)
     this.heldBytes = heapCosts.httpHead(url, rawHeaders)

@@ -205,7 +205,9 @@ function whyDenied(
   if (rule === undefined) {
     const why = isSystemTopic(topic)
       ? 'as a system topic requires'
-      : 'and the cluster denies what no rule allows'
+      : needs.permissions.now.isOpenTo(undefined)
+        ? 'and a login with allow rules gets only what some rule allows'
+        : 'and the cluster denies what no rule allows'
     return { code: 'acl', info: `no ACL rule allows ${quoted(subject.username)} to read it, ${why}` }
   }
   const source = rule.who === 'login' ? 'from its login' : `for ${rule.who}`

@@ -1,0 +1,84 @@
+/**
+ * Stores the settings that this server was started with. It does so once, or two servers with different settings would
+ * never stop overwriting each other's.
+ */
+import { maxOperatorWordsLength, type AccessBody } from '@jwp/protocol'
+import { levelEight } from '@jwp/protocol/internal'
+import type { CommonParts } from '../common/parts.js'
+import {
+  keyOfSetting,
+  settingText,
+  type SettingVerdict,
+  type StoredSetting,
+} from '../common/stored-settings.js'
+import type { Gatekeeper } from './gatekeeper.js'
+import type { Permissions } from './permissions.js'
+
+export interface SettingChangesNeeds extends Pick<
+  CommonParts,
+  'levelGate' | 'log' | 'outbox' | 'ownEntries' | 'platform' | 'quarantine' | 'self'
+> {
+  readonly gatekeeper: Pick<Gatekeeper, 'own' | 'unconfirmed'>
+  readonly permissions: Pick<Permissions, 'rowOf' | 'setting'>
+  readonly loads: { isCurrent(): boolean }
+}
+
+export class SettingChanges {
+  /** The sequence numbers of the changes that are published and not yet applied. */
+  readonly #underWay = new Map<StoredSetting, number>()
+
+  constructor(private readonly needs: SettingChangesNeeds) {}
+
+  /** Whether this server has a restriction that is about to enter its log. */
+  get hasUnloggedRestriction(): boolean {
+    const { gatekeeper, log, self } = this.needs
+    return [...gatekeeper.own].some(([setting, verdict]) => {
+      if (verdict !== 'deny') return false
+      const n = this.#underWay.get(setting)
+      return n === undefined ? this.#isDue(setting, verdict) : log.lastNumber(self.publisher) < n
+    })
+  }
+
+  /** Call before a turn's entries are sent. */
+  advance(): void {
+    const { gatekeeper, loads, quarantine } = this.needs
+    if (gatekeeper.own.size === 0 || !loads.isCurrent() || quarantine.isOn) return
+    for (const [setting, verdict] of gatekeeper.own) {
+      if (this.#underWay.has(setting)) continue
+      if (this.#isStored(setting, verdict)) gatekeeper.unconfirmed.delete(setting)
+      else if (this.#isDue(setting, verdict)) this.#store(setting, verdict)
+    }
+  }
+
+  #isStored(setting: StoredSetting, verdict: SettingVerdict): boolean {
+    const stored = this.needs.permissions.setting(setting)
+    return stored === verdict || (stored === 'default' && setting === 'access' && verdict === 'allow')
+  }
+
+  #isDue(setting: StoredSetting, verdict: SettingVerdict): boolean {
+    const { gatekeeper, permissions, levelGate } = this.needs
+    if (this.#isStored(setting, verdict)) return false
+    // An older server would list a new row among the ACL rules, and "jwp access apply" would remove it there.
+    if (permissions.setting(setting) === 'default') return levelGate.isSupported(levelEight)
+    return gatekeeper.unconfirmed.has(setting)
+  }
+
+  #store(setting: StoredSetting, verdict: SettingVerdict): void {
+    const { gatekeeper, permissions, ownEntries, outbox, platform, self } = this.needs
+    const key = keyOfSetting(setting)
+    const change: AccessBody = {
+      ...key,
+      verdict,
+      knows: permissions.rowOf(key)?.knows ?? [],
+      by: `server ${self.address.name}`.slice(0, maxOperatorWordsLength),
+    }
+    const n = ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(change)), () => {
+      this.#underWay.delete(setting)
+      gatekeeper.unconfirmed.delete(setting)
+      if (verdict === 'deny' || permissions.setting(setting) !== 'deny') return
+      const info = `${settingText(setting, verdict)} has no effect: another server has just set ${settingText(setting, 'deny')}`
+      outbox.report({ event: 'warning', info })
+    })
+    this.#underWay.set(setting, n)
+  }
+}
