@@ -124,6 +124,7 @@ export class Hosts {
         backlogMs: 0,
         maxChildren: this.#plan.maxChildren,
         ...this.#plan.limits,
+        ...(plan.isClosed === true && { anonymous: 'deny', access: 'closed' }),
         ...(plan.historyBytes !== undefined && { historyBytes: plan.historyBytes }),
       },
       skewMs: plan.skewMs,

@@ -440,15 +440,17 @@ export class World implements FaultScene {
   startEmptied(host: string): ReturnType<FaultScene['startEmptied']> {
     if (this.server(host) !== undefined) return undefined
     this.startServer(host, { losesDisk: true, isAlone: true })
-    return (commands) => {
-      const dialler = new Dialler(this.#parts, `visitor of ${host}`)
-      const ignore = (): void => undefined
-      const opened = (): void => {
-        for (const command of commands) dialler.send(command)
-        this.queue.after(3_000, () => dialler.close())
-      }
-      dialler.dial(this.#endpointsOf([host])[0]!, { opened, line: ignore, closed: ignore, failed: ignore })
+    return (commands) => this.talk(host, commands)
+  }
+
+  talk(host: string, commands: readonly object[]): void {
+    const dialler = new Dialler(this.#parts, `visitor of ${host}`)
+    const ignore = (): void => undefined
+    const opened = (): void => {
+      for (const command of commands) dialler.send(command)
+      this.queue.after(3_000, () => dialler.close())
     }
+    dialler.dial(this.#endpointsOf([host])[0]!, { opened, line: ignore, closed: ignore, failed: ignore })
   }
 
   startForeign(

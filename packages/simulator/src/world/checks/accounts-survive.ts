@@ -57,8 +57,12 @@ export class AccountsSurvive extends Checker implements Observer {
     }
   }
 
-  /** Accounts that can be deleted are checked in `changed-accounts.ts`. */
+  /**
+   * Accounts that can be deleted are checked in `changed-accounts.ts`. In a closed cluster, only strangers register, and
+   * `closed-cluster.ts` checks that their accounts do not survive.
+   */
   #mayBeDeleted(username: string): boolean {
+    if (this.world.plan.servers.some(({ isClosed }) => isClosed === true)) return true
     return this.world.members.some((member) => member.username === username)
   }
 

@@ -12,6 +12,7 @@ import { Backlog } from './backlog.js'
 import { createCheckedRun } from './checked-run.js'
 import { isOneHistory, type CheckedRun } from './checker.js'
 import { ClockHonesty } from './clock-honesty.js'
+import { ClosedCluster } from './closed-cluster.js'
 import { CompareAndSet } from './compare-and-set.js'
 import { Completeness } from './completeness.js'
 import { ConnectionEvents } from './connection-events.js'
@@ -205,6 +206,7 @@ export class Judge {
   readonly #roomPresence = new RoomPresence(this.#run)
   readonly #liveness = new Liveness(this.#run)
   readonly #founders = new Founders(this.#run)
+  readonly #closedCluster = new ClosedCluster(this.#run)
   readonly observers: readonly Observer[] = [
     this.#topics,
     this.#durable,
@@ -244,6 +246,7 @@ export class Judge {
     this.#quotas,
     this.#jobs,
     this.#founders,
+    this.#closedCluster,
     this.#roomPresence,
     // `KeptDeadlines`, which checks that each server's timer covers all its due work, must run before the operator
     // queries. A query that finds damaged history makes a repair due, but the server updates its timer only in its next
@@ -307,6 +310,7 @@ export class Judge {
     this.#memory.judge(hasOneHistory)
     this.#levels.judge()
     this.#founders.judge(log)
+    this.#closedCluster.judge(log)
     this.#compareAndSet.judge(log)
     new RetainedValues(this.#run).judge(log)
     this.#roomPresence.judge()

@@ -37,6 +37,8 @@ export interface FaultScene {
    * Restarts a dead server without data or a parent. The returned function sends commands over a new client connection.
    */
   startEmptied(host: string): ((commands: readonly object[]) => void) | undefined
+  /** Sends commands to a server over a new client connection, and ignores the answers. */
+  talk(host: string, commands: readonly object[]): void
   /**
    * Runs a server with an incompatible protocol version at this dead server's address, until the returned function is
    * called.

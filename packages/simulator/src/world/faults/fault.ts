@@ -14,6 +14,7 @@ import type { PartitionFault } from './partition-fault.js'
 import type { PauseFault } from './pause-fault.js'
 import type { RestartFault } from './restart-fault.js'
 import type { SlowFault } from './slow-fault.js'
+import type { StrangerFault } from './stranger-fault.js'
 import type { ThinFault } from './thin-fault.js'
 import type { StallFault } from './stall-fault.js'
 import type { TwinFault } from './twin-fault.js'
@@ -34,6 +35,7 @@ export type Fault =
   | CrashFault
   | RestartFault
   | EmptiedFault
+  | StrangerFault
   | LeaveFault
   | DrainFault
   | ClockFault

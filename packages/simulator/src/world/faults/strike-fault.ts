@@ -9,6 +9,7 @@ import { strikeDiskFull } from './disk-full-fault.js'
 import { strikeDiskHang } from './disk-hang-fault.js'
 import { describeDrain, strikeDrain } from './drain-fault.js'
 import { strikeEmptied } from './emptied-fault.js'
+import { strikeStranger } from './stranger-fault.js'
 import type { Fault, FaultKind } from './fault.js'
 import type { FaultScene } from './fault-scene.js'
 import { strikeFlap } from './flap-fault.js'
@@ -42,6 +43,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
     (f) =>
       `restart dead server ${f.order}${f.losesDisk ? ' without its disk' : ''}${f.moves ? ' elsewhere' : ''}`,
   ],
+  stranger: [strikeStranger, (f) => `a stranger tries every server for ${f.forMs}ms`],
   emptied: [strikeEmptied, (f) => `${describeTarget(f.target)} restarts empty after ${f.downMs}ms`],
   leave: [strikeLeave, (f) => `${f.kind} ${describeTarget(f.target)}`],
   drain: [strikeDrain, describeDrain],

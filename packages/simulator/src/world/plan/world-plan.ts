@@ -26,6 +26,8 @@ export interface ServerPlan {
   readonly disk?: boolean
   /** The server was started by autoscaling, and exits when idle. Default false. */
   readonly isGrown?: boolean
+  /** The server is started with `--anonymous deny --access closed`. Such a plan has no clients. Default false. */
+  readonly isClosed?: boolean
   /** The highest feature level that the server's initial software supports. Default: the newest. */
   readonly speaks?: number
   /** Overrides the plan's `--history-bytes` for this server, to make it too small for the backlogs. */
