@@ -56,6 +56,7 @@ export class HistoryCore {
     readonly files = new MemoryFiles(),
     private readonly restored?: StoredState,
     private readonly starts = 1,
+    startMs?: number,
   ) {
     const segmentBytes = (): number =>
       [...files.list()].reduce((sum, [name, length]) => sum + (name.endsWith('.segment') ? length : 0), 0)
@@ -90,6 +91,8 @@ export class HistoryCore {
         files.write(effect.write)
         return [{ type: 'history-stored' }]
       },
+      platform,
+      startMs,
     )
     // A restarted server first looks for its former cluster. Let that grace period pass, so that it becomes root.
     if (restored !== undefined) this.lone.pass(3_000)
@@ -147,11 +150,13 @@ export class HistoryCore {
     })
   }
 
-  /** Restarts the server from its stored state. */
-  restarted(): HistoryCore {
+  /** Restarts the server from its stored state. With `downtimeMs`, its clock continues that much later. */
+  restarted(downtimeMs?: number): HistoryCore {
     this.lone.pass(100)
     const state = this.#changes.reduce(applyChange, this.restored ?? nothingStored)
-    return new HistoryCore(this.limits, 'disk', this.files, state, this.starts + 1)
+    this.files.downtimeSince = () => downtimeMs ?? 0
+    const startMs = downtimeMs === undefined ? undefined : this.lone.nowMs + downtimeMs
+    return new HistoryCore(this.limits, 'disk', this.files, state, this.starts + 1, startMs)
   }
 
   /** Writes a backup to this file as the server's route does, and starts a new server from it. */

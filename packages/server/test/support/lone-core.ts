@@ -6,7 +6,6 @@ import type { Line } from './server-under-test.js'
 
 export class LoneCore {
   readonly core
-  nowMs = 1_800_000_000_000
   /** How far the clock server is ahead of real time. */
   clockSkewMs = 0
   /** After this many turns, `turn` leaves work that is due to the next call. */
@@ -19,6 +18,7 @@ export class LoneCore {
     options: CoreOptions = {},
     private readonly answer: (effect: ServerEffect) => ServerInput[] = () => [],
     on = platform,
+    public nowMs = 1_800_000_000_000,
   ) {
     this.core = makeCore(options, on)
     this.turn({ type: 'start' })

@@ -61,12 +61,12 @@ export const withoutOwnSettings = (file: GivenValues): GivenValues =>
   )
 
 /**
- * Environment variables for `--autoscale-command`. They pass on those settings from the configuration file that must be
- * equal on all servers.
+ * Environment variables for `--autoscale-command`. They pass on those settings from the configuration file that must or
+ * should be equal on all servers.
  */
 export function matchingVariables(given: GivenValues): Environment {
   const matching = serviceOptions.server.filter(
-    ({ flag, mustMatch }) => mustMatch && given.get(flag)?.source === 'file',
+    ({ flag, mustMatch, shouldMatch }) => (mustMatch ?? shouldMatch) && given.get(flag)?.source === 'file',
   )
   return Object.fromEntries(
     matching.map((option) => [variableOf(option), option.kind.show(given.get(option.flag)!.value)]),

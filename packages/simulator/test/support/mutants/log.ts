@@ -76,7 +76,7 @@ export const logMutants: readonly Mutant[] = [
   {
     title: "retention measures the age of entries by the server's wall clock",
     file: 'server/dist/core/replication/pipeline/retention.js',
-    from: 'const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? oldInBacklogUpTo : oldUpTo);',
+    from: 'const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? releasedUpTo : oldUpTo);',
     to: 'const isOld = (run.firstTimestamp + k) / 4096 + 1577836800000 < this.needs.time.nowMs - (at > backlogFrom ? options.limits.backlogMs : options.limits.retentionMs);',
     in: 'people',
   },

@@ -202,8 +202,8 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: an isolated server drops its log by age, so the merge ends sessions at the other servers',
     file: 'server/dist/core/replication/pipeline/retention.js',
-    from: 'keepsLog ? nothingOld : old',
-    to: 'old',
+    from: 'keepsLog ? nothingOld : due',
+    to: 'due',
     breaks: 'an MQTT session is resumed',
     in: 'mqtt',
   },

@@ -4,6 +4,7 @@ import { heapCosts } from './heap-costs.js'
 import { Quota, type QuotaDefinition, type QuotaNeeds } from './quota.js'
 import { unknownOwner, Usage } from './usage.js'
 import type { CoreOptions } from '../../base/options.js'
+import { retainedLimitOf } from '../../base/retained-limit.js'
 
 /** Each quota's percentage of `--quota-memory`. Without a data folder, the log and the history are kept in memory. */
 const percents = {
@@ -117,7 +118,7 @@ export function createQuotas(needs: QuotasNeeds) {
     retainedBytes: quota(
       ['retained-bytes', 'bytes', 'retained messages (--retained-bytes)'],
       retained.usage.bytes,
-      () => limits.retainedBytes,
+      () => retainedLimitOf(limits, needs.clusterMemoryBytes()),
     ),
     retainedTopics: quota(
       ['retained-topics', 'bytes', `memory for retained topics ${byMemory}`],

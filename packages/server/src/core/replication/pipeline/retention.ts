@@ -32,7 +32,20 @@ const maxDiskStepBytes = 3_145_728
 /** The cost of moving one entry to the history. */
 const dropUs = 4
 
-const nothingOld: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 }
+/**
+ * The longest that an offline subscriber holds the log. The history then takes its backlog, so that the messages of
+ * other topics can be erased.
+ */
+const maxHoldMs = 86_400_000
+
+interface Droppable {
+  /** Entries up to this index are older than `--retention-age`. */
+  readonly oldUpTo: LogIndex
+  /** Entries up to this index are too old for a backlog to hold them in the log. */
+  readonly releasedUpTo: LogIndex
+}
+
+const nothingOld: Droppable = { oldUpTo: 0, releasedUpTo: 0 }
 
 /** Why an entry is still retained. */
 export type LogHold =
@@ -123,11 +136,13 @@ export class Retention implements LogFollower {
     this.#ages.sample(log.last, time.nowMs)
     const keepsLog = this.needs.forks.keepsLog()
     const { retentionMs, backlogMs } = options.limits
-    const old = {
+    const old: OldEntries = {
       oldUpTo: this.#ages.lastOlderThan(retentionMs),
       oldInBacklogUpTo: this.#ages.lastOlderThan(Math.max(retentionMs, backlogMs)),
     }
-    const { upTo, isAll } = this.#nextStep(keepsLog ? nothingOld : old)
+    const releasedUpTo = this.#ages.lastOlderThan(Math.max(retentionMs, Math.min(backlogMs, maxHoldMs)))
+    const due: Droppable = { oldUpTo: old.oldUpTo, releasedUpTo }
+    const { upTo, isAll } = this.#nextStep(keepsLog ? nothingOld : due)
     const stored = host.historyWriter.take(upTo, old)
     this.#hasMore = !isAll || stored < upTo
     if (keepsLog) host.droppedPublishers.record(stored)
@@ -142,7 +157,7 @@ export class Retention implements LogFollower {
    * How far to compact the log next. Only entries that every server has and that exceed an age or size limit qualify,
    * and the bytes per call are capped.
    */
-  #nextStep({ oldUpTo, oldInBacklogUpTo }: OldEntries): { upTo: LogIndex; isAll: boolean } {
+  #nextStep({ oldUpTo, releasedUpTo }: Droppable): { upTo: LogIndex; isAll: boolean } {
     const { log, options } = this.needs
     const droppable = Math.min(this.#droppableUpTo(), this.needs.host.tables.droppableUpTo())
     const backlogFrom = this.needs.host.tables.oldestNeeded().from
@@ -161,7 +176,7 @@ export class Retention implements LogFollower {
       if (run.kind === 'marker') continue
       for (let k = 0; k < run.count; k++) {
         const at = first + k
-        const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? oldInBacklogUpTo : oldUpTo)
+        const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? releasedUpTo : oldUpTo)
         if (!isOld && bytes <= options.limits.retentionBytes) return { upTo: drop, isAll: true }
         if (log.bytes - bytes >= step) return { upTo: drop, isAll: false }
         bytes -= run.ends[k]! - run.bodyStart(k) + entryOverheadBytes

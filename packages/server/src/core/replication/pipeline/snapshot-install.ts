@@ -11,6 +11,7 @@ import {
   type ServerMessageOf,
   type SnapshotRows,
 } from '@jwp/protocol'
+import { retainedLimitOf } from '../../base/retained-limit.js'
 import type { Shared } from '../../base/shared.js'
 import type { LogFollower } from '../log/log-follower.js'
 import type { LogProjections } from '../log/log-projection.js'
@@ -69,7 +70,9 @@ export class SnapshotInstall implements TreeListener {
 
   /** The size limit must admit all tables within their quotas, or a client could keep servers from joining. */
   #newIntake(): SnapshotIntake {
-    const { quotaMemoryBytes = 0, retainedBytes } = this.needs.options.limits
+    const { limits } = this.needs.options
+    const { quotaMemoryBytes = 0 } = limits
+    const retainedBytes = retainedLimitOf(limits, quotaMemoryBytes)
     return new SnapshotIntake(Math.max(maxSnapshotBytes, quotaMemoryBytes + 2 * retainedBytes))
   }
 
