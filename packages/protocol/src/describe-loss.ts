@@ -5,6 +5,7 @@ const kinds: Readonly<Record<string, (count: string) => string>> = {
   pending: (count) => `dropped up to ${count} that a backlog, session or group waited for`,
   history: (count) => `evicted up to ${count} that a retention policy should keep`,
   jobs: (count) => `wrote off up to ${count} as missed jobs`,
+  retained: (count) => `delivered ${count} that it could not retain`,
 }
 
 const causes: Readonly<Record<string, readonly [why: string, remedy: string]>> = {
@@ -20,6 +21,7 @@ const causes: Readonly<Record<string, readonly [why: string, remedy: string]>> =
   'disk-low': ['the disk was nearly full', 'free disk space, or lower --history-min-free'],
   damage: ['a history file was damaged', 'check the disk; other servers supply what they have'],
   purge: ['an operator purged them', 'nothing, if that was intended: jwp log --admin'],
+  quota: ['a quota was full', 'free or raise the quota that is full: jwp usage'],
   'not-found': [
     'no reachable server had them',
     'see why they were dropped, in other findings or in the logs; start any absent server',

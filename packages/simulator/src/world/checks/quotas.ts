@@ -1,8 +1,8 @@
 /**
- * Checks that a greedy user stays within the quotas and leaves capacity for others, and that every server counts usage
- * correctly.
+ * Checks that a greedy user stays within the quotas and leaves capacity for others, that its abandoned sessions give
+ * way to new ones, and that every server counts usage correctly.
  */
-import type { mqtt, ServerEffectOf } from '@jwp/server/core'
+import type { mqtt, ServerEffectOf, ServerEvent } from '@jwp/server/core'
 import { greedyUser, isReserveUsed } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import type { Observer } from '../observers.js'
@@ -18,6 +18,17 @@ const overheadBytes = 256
 export class Quotas extends Checker implements Observer {
   /** Refusals of the greedy user. */
   judged = 0
+  /** The client ids of connections that their clients have closed, and of those that a server has ended. */
+  readonly #abandoned = new Set<string | undefined>()
+  readonly #cutOff = new Set<string | undefined>()
+  /** The greedy user's sessions that were offline at a server when it refused a new one. */
+  readonly #inTheWay = new Set<string>()
+
+  serverReports(_server: ServerProcess, event: ServerEvent): void {
+    if (event.event !== 'disconnect') return
+    if (event.reason === 'connection-closed') this.#abandoned.add(event.clientId)
+    else this.#cutOff.add(event.clientId)
+  }
 
   /**
    * Judges a CONNECT that a quota refuses. A user must leave one session free for others per 15 that it holds, so it
@@ -26,8 +37,11 @@ export class Quotas extends Checker implements Observer {
   serverRefuses(server: ServerProcess, { kind, code, clientId }: ServerEffectOf<'client-refused'>): void {
     if (kind !== 'login' || code !== 'no-room') return
     const visitor = this.world.greedyClients.find(({ visit }) => visit.name === clientId)
-    if (visitor?.visit.user === greedyUser) this.judged++
-    else if (visitor !== undefined)
+    if (visitor?.visit.user === greedyUser) {
+      this.judged++
+      for (const session of server.core.mqttSessions({ username: greedyUser, isOffline: true }).sessions)
+        this.#inTheWay.add(session.clientId)
+    } else if (visitor !== undefined)
       this.accuse('the heaviest user leaves a reserve', `${clientId} of ${visitor.visit.user} is refused`)
     if (!this.world.mqttClients.some(({ plan }) => plan.name === clientId)) return
     const { users, used, limit } = server.core
@@ -66,6 +80,14 @@ export class Quotas extends Checker implements Observer {
         this.accuse('quotas count what is in flight', `${visit.name} has retained ${accepted} messages`)
     }
     for (const server of this.world.alive()) this.#judgeCounts(server, hasOneHistory ? log : undefined)
+    for (const server of hasOneHistory ? this.world.alive() : []) this.#judgeAbandoned(server)
+  }
+
+  /** A session that was offline at a refusal must have been on its way out already. */
+  #judgeAbandoned({ core, id }: ServerProcess): void {
+    for (const { clientId } of core.mqttSessions({ username: greedyUser }).sessions)
+      if (this.#inTheWay.has(clientId) && this.#abandoned.has(clientId) && !this.#cutOff.has(clientId))
+        this.accuse('abandoned sessions give way', `${id} keeps ${clientId}, and a new session was refused`)
   }
 
   #judgeCounts({ core, id }: ServerProcess, log: ShadowLog | undefined): void {

@@ -10,7 +10,8 @@ export function withQuotas(plan: WorldPlan): WorldPlan {
     plan.servers.map(({ name }) => name),
     plan.harmMs,
   )
-  const maxSessions = 8 + random.below(8)
+  // The other clients hold less than an equal share, so none of their sessions may give way to the greedy user.
+  const maxSessions = Math.max(8 + random.below(8), 2 * plan.mqttClients!.length + 2)
   // With a quota of 0, every burst is repeatedly read from the log.
   const mqttQueueBytes = random.pick([0, 5_000, 50_000])
   return {

@@ -21,6 +21,22 @@ export const quotaMutants: readonly Mutant[] = [
     in: 'quotas',
   },
   {
+    title: 'quotas: abandoned sessions lock out new ones',
+    file: 'server/dist/core/broker/quotas/displacement.js',
+    from: 'freed < wanted',
+    to: 'false',
+    in: 'quotas',
+    breaks: 'abandoned sessions give way',
+  },
+  {
+    title: "quotas: a flood of sessions displaces a lighter user's",
+    file: 'server/dist/core/broker/quotas/displacement.js',
+    from: 'const now = this.#now;',
+    to: "const now = this.#now; if (absences.longestOf('anonymous')) return absences.longestOf('anonymous');",
+    in: 'quotas',
+    breaks: 'an MQTT session is resumed',
+  },
+  {
     title: 'quotas: a deleted subscription stays counted',
     file: 'server/dist/core/broker/mqtt-sessions/session-rows.js',
     from: '(after[quota] ?? 0) - (before[quota] ?? 0)',

@@ -7,12 +7,13 @@ import type { ClientOutput } from './client-outbox.js'
  * - `pending`: dropped here while a backlog, an MQTT session or a group waited for them.
  * - `history`: dropped here while their retention policy wanted them.
  * - `jobs`: counted as missed by a group.
+ * - `retained`: delivered, but not retained as their publisher asked.
  */
-export type LossKind = 'pending' | 'history' | 'jobs'
+export type LossKind = 'pending' | 'history' | 'jobs' | 'retained'
 
 /** Why messages were lost. `not-found` means that no reachable server has them. */
 export type LossCause =
-  'backlog-bytes' | 'backlog-age' | 'history-full' | 'disk-low' | 'damage' | 'not-found' | 'purge'
+  'backlog-bytes' | 'backlog-age' | 'history-full' | 'disk-low' | 'damage' | 'not-found' | 'purge' | 'quota'
 
 export interface Loss {
   readonly kind: LossKind
@@ -28,7 +29,7 @@ export interface Loss {
  * not import `history/`.
  */
 export interface BacklogEnds {
-  expire(cursors: Iterable<readonly [filter: string, after: LogIndex, ...unknown[]]>): void
+  expire(cursors: Iterable<readonly [filter: string, after: LogIndex, ...unknown[]]>, cause?: LossCause): void
   purge(filter: string): void
 }
 

@@ -23,9 +23,9 @@ export class DroppedBacklogs {
     private readonly needs: HistoryParts & RulesNeeds & { readonly purges: Pick<Purges, 'frozen'> },
   ) {}
 
-  /** Counts the backlogs of subscriptions that end because their subscriber has been offline for `--backlog-age`. */
-  expire(cursors: Iterable<Cursor>): void {
-    for (const [filter, after] of cursors) this.#record('backlog-age', [filter], after)
+  /** Counts the backlogs of subscriptions that end while their subscriber is offline. */
+  expire(cursors: Iterable<Cursor>, cause: LossCause = 'backlog-age'): void {
+    for (const [filter, after] of cursors) this.#record(cause, [filter], after)
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Builds logins, registration and password changes. */
 import type { Effects } from '../../base/outbox.js'
 import type { PresenceRights } from '../delivery/presence-rights.js'
+import type { AbsentSessionsNeeds } from '../mqtt-sessions/absent-sessions.js'
 import { Authentication } from './authentication.js'
 import { CatchingUp } from './catching-up.js'
 import { Dismissals } from './dismissals.js'
@@ -22,10 +23,11 @@ import { Welcome } from './welcome.js'
 export type Logins = Parameters<typeof createLogins>[0] & ReturnType<typeof createLogins>
 
 export function createLogins(
-  needs: NumberedSessionsNeeds & {
-    readonly outbox: Effects<JobEffect>
-    readonly presenceRights: PresenceRights
-  },
+  needs: NumberedSessionsNeeds &
+    AbsentSessionsNeeds & {
+      readonly outbox: Effects<JobEffect>
+      readonly presenceRights: PresenceRights
+    },
 ) {
   const components = {
     jobs: new Jobs(needs),

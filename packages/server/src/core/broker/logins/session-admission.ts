@@ -1,12 +1,13 @@
 /**
  * Decides for an adapter whether a session may begin, grow or resume. Each `take` method claims quota, and returns an
- * error text if it is exceeded.
+ * error text if it is exceeded and no offline session can give way.
  */
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { levelFive } from '../common/level-five.js'
 import { lacksAny, onlyReliable, openBacklog } from '../delivery/stored-backlog.js'
 import type { DeliveryParts } from '../delivery/parts.js'
+import { AbsentSessions, type AbsentSessionsNeeds } from '../mqtt-sessions/absent-sessions.js'
 import { keepResendsMs } from '../mqtt-sessions/persistent-sessions.js'
 import { formerName, isShared, inFlightIndexes, type FormerRow, type WillRow } from '../mqtt-sessions/rows.js'
 import { heapCosts } from '../quotas/heap-costs.js'
@@ -25,7 +26,11 @@ const freeReceipts = 20
 const maxLossTests = 16
 
 export class SessionAdmission {
-  constructor(private readonly needs: DeliveryParts) {}
+  readonly #absent: AbsentSessions
+
+  constructor(private readonly needs: DeliveryParts & AbsentSessionsNeeds) {
+    this.#absent = new AbsentSessions(needs)
+  }
 
   whyUnavailable(): string | undefined {
     return this.needs.levelGate.open('session')
@@ -75,17 +80,18 @@ export class SessionAdmission {
     // stored, could keep it from reconnecting.
     const isReturning = isDelayed ? !isNew : persistent.get(key, 'w', row?.stamp) !== undefined
     const bytes = heapCosts.mqttSession(username, shownId)
+    // The quotas that displace other sessions come last, so that none is removed for a client that is then refused.
     const needed = [
-      [quotas.mqttSessions, `${key}/h`, isPersistent && isNew ? 1 : 0],
-      [quotas.mqttStored, `${key}/h`, isPersistent && isNew ? bytes : 0],
       [quotas.mqttLive, `${key}/h`, isPersistent || row?.expiryMs === 0 ? 0 : bytes],
       [
         isDelayed ? quotas.mqttStored : quotas.mqttLive,
         `${key}/w${stamp}`,
         isReturning && willBytes <= smallWillBytes ? 0 : willBytes,
       ],
+      [quotas.mqttStored, `${key}/h`, isPersistent && isNew ? bytes : 0],
+      [quotas.mqttSessions, `${key}/h`, isPersistent && isNew ? 1 : 0],
     ] as const
-    const refused = takeAll(username, needed)
+    const refused = takeAll(username, needed, this.#absent.giveWayTo(key))
     return refused && { info: refused.whyNot, isLasting: refused.quota !== quotas.mqttLive }
   }
 
@@ -97,7 +103,13 @@ export class SessionAdmission {
     const bytes = (isNew ? heapCosts.filter(filter) : 0) + heapCosts.waitingRetained(retained)
     const whyNot = quotas.connectionMemory.whyNot(username, bytes)
     if (whyNot !== undefined || !holder.isPersistent || persistent.get(holder.key, 's', filter)) return whyNot
-    return quotas.mqttStored.take(`${holder.key}/s${filter}`, username, heapCosts.mqttSubscription(filter))
+    const makeRoom = this.#absent.giveWayTo(holder.key)
+    return quotas.mqttStored.take(
+      `${holder.key}/s${filter}`,
+      username,
+      heapCosts.mqttSubscription(filter),
+      makeRoom,
+    )
   }
 
   /** Claims quota for a subscription that has ended, but still has messages to deliver. */
@@ -106,7 +118,8 @@ export class SessionAdmission {
     const bytes = heapCosts.mqttFormerSubscription(row.filter)
     const whyNot = quotas.connectionMemory.whyNot(username, bytes)
     if (whyNot !== undefined || !isStored) return whyNot
-    return quotas.mqttStored.take(`${holder.key}/f${formerName(row)}`, username, bytes)
+    const makeRoom = this.#absent.giveWayTo(holder.key)
+    return quotas.mqttStored.take(`${holder.key}/f${formerName(row)}`, username, bytes, makeRoom)
   }
 
   /** Claims quota for an incoming QoS 2 packet id. @param open the connection's unreleased packet ids */

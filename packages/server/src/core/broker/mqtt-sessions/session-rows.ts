@@ -1,8 +1,10 @@
 /** The storage of persistent sessions: small rows under `SESSION/PART`, so that a change copies little. */
-import { count, type Check, type LogIndex } from '@jwp/protocol'
+import { count, ticksPerMs, type Check, type LogIndex } from '@jwp/protocol'
+import type { DisconnectReason } from '@jwp/protocol/internal'
 import type { Restart } from '../../replication/services.js'
 import { KeyedTable, keyedTable, type StagedRows } from '../common/keyed-table.js'
 import { stagedFor, type StoredTable } from '../common/projection.js'
+import { Absences } from '../quotas/absences.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
 import * as rows from './rows.js'
@@ -72,6 +74,17 @@ class SessionParts extends Map<string, unknown> {
   readonly taken: Size = { count: 0, stored: 0, live: 0, ids: 0, receipts: 0, former: 0 }
 }
 
+/**
+ * A client whose server has ended its connection counts as absent only after this time. Otherwise, under a full quota,
+ * the clients of a lost or drained server would displace each other's sessions as they reconnect.
+ */
+const reconnectsWithinMs = 60_000
+const endsByServer: ReadonlySet<string | undefined> = new Set<DisconnectReason>([
+  'server-lost',
+  'server-shutdown',
+  'server-unavailable',
+])
+
 const quotaNames = ['count', 'stored', 'live', 'ids'] as const
 
 function sizeOf(name: string, row: unknown): Partial<Size> {
@@ -120,6 +133,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly usage = { count: new Usage(), stored: new Usage(), live: new Usage(), ids: new Usage() }
   #parts = new Map<string, SessionParts>()
   #sessions = new Map<string, rows.SessionRow>()
+  #absences = new Absences()
   #connectedAt = new Map<string, number>()
   #shares = new Map<string, number>()
   /** The row keys of the wills, by topic. Most topics have one will, which then needs no set. */
@@ -142,6 +156,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
 
   get sessions(): ReadonlyMap<string, rows.SessionRow> {
     return this.#sessions
+  }
+
+  /** The offline sessions. */
+  get absences(): Absences {
+    return this.#absences
   }
 
   /** If false, no QoS 1 message can be a tracked resend or its original, so none needs checking. */
@@ -232,6 +251,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     this.adopt(paths)
     this.#parts = indexes.#parts
     this.#sessions = indexes.#sessions
+    this.#absences = indexes.#absences
     this.#connectedAt = indexes.#connectedAt
     this.#shares = indexes.#shares
     this.#wills = indexes.#wills
@@ -279,10 +299,17 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     if ('hpsf'.includes(name[0]!)) this.onPending(key)
     if ('hwg'.includes(name[0]!)) this.onLifecycle(key)
     if (name !== 'h') return
+    this.#listAbsence(key, parts.owner, row as rows.SessionRow | undefined)
     this.#count(this.#sessions.get(key), -1)
     this.#count(row as rows.SessionRow | undefined, 1)
     if (row === undefined) this.#sessions.delete(key)
     else this.#sessions.set(key, row as rows.SessionRow)
+  }
+
+  #listAbsence(key: string, user: string, row: rows.SessionRow | undefined): void {
+    if (row?.endedAt === undefined) return this.#absences.delete(key, user)
+    const graceMs = endsByServer.has(row.reason) ? reconnectsWithinMs : 0
+    this.#absences.set({ key, user, since: row.endedAt + graceMs * ticksPerMs })
   }
 
   #listWill(path: string, will: rows.WillRow | undefined): void {

@@ -278,6 +278,7 @@ export class Publishing {
 
   #giveUpRetaining(topic: string): void {
     this.unretained++
+    this.needs.lossLedger.record({ kind: 'retained', cause: 'quota', count: 1, name: topic })
     clearOutdated(this.needs, topic)
   }
 

@@ -13,6 +13,8 @@ const timesFree = 15
  */
 const claimMs = 10_000
 const warnEveryMs = 60_000
+/** Finding the heavy users visits all users, so it is not done for each request. */
+const findHeavyEveryMs = 1_000
 
 /** How much more a user that holds `own` may take. */
 export const fairAllowance = (free: number, own: number, slack = 1): number =>
@@ -28,6 +30,9 @@ export interface QuotaDefinition extends Pick<QuotaStatus, 'name' | 'unit'> {
   readonly slack?: number
 }
 
+/** Frees a full quota for a user that wants this amount. @returns whether the request may be admitted */
+export type MakeRoom = (quota: Quota, user: string, amount: number) => boolean
+
 export type QuotaNeeds = Pick<CommonParts, 'outbox' | 'time'>
 
 export class Quota {
@@ -35,6 +40,9 @@ export class Quota {
   #fair = { heaviest: unknownOwner, own: 0, total: 0 }
   #refusals = 0
   #warnedMs = -Infinity
+  #warnedOfDisplacementMs = -Infinity
+  #heavy: readonly string[] = []
+  #foundHeavyMs = -Infinity
 
   constructor(
     private readonly definition: QuotaDefinition,
@@ -48,6 +56,24 @@ export class Quota {
   /** The most that a single user can hold. */
   get share(): number {
     return Math.floor(fairAllowance(this.limit, 0, this.definition.slack))
+  }
+
+  /** What a single user leaves for the others. */
+  get reserve(): number {
+    return this.limit / (timesFree + 1)
+  }
+
+  /** The heaviest user, and those that have lately held more than the reserve. */
+  get heavyUsers(): readonly string[] {
+    const { usage, reserve } = this
+    const { nowMs } = this.needs.time
+    if (nowMs >= this.#foundHeavyMs + findHeavyEveryMs) {
+      this.#foundHeavyMs = nowMs
+      const heavy: string[] = []
+      for (const [user, amount] of usage.byUser) if (amount > reserve) heavy.push(user)
+      this.#heavy = heavy.sort((a, b) => usage.of(b) - usage.of(a)).slice(0, timesFree + 1)
+    }
+    return [usage.heaviest, ...this.#heavy]
   }
 
   get usage(): Usage {
@@ -93,9 +119,10 @@ export class Quota {
    * Returns the refusal text, or undefined if the amount fits. A refusal is counted, and logged at most once a minute.
    * @param key the table row that the amount is for. Quota already reserved for that row counts towards the amount.
    */
-  whyNot(user: string, wanted: number, key?: string): string | undefined {
+  whyNot(user: string, wanted: number, key?: string, makeRoom?: MakeRoom): string | undefined {
     const amount = key === undefined ? wanted : wanted - this.usage.claimed(key)
     if (amount <= 0 || amount <= this.capacityFor(user)) return undefined
+    if (makeRoom?.(this, user, amount) === true) return void this.#warnOfDisplacement(user)
     const { name, what } = this.definition
     const { time, outbox } = this.needs
     const { usage, limit } = this
@@ -121,11 +148,26 @@ export class Quota {
       this.usage.claim(key, user, amount, this.needs.time.nowMs + claimMs)
   }
 
+  /** Counts this amount as free until the logged removal of the table row with this key is applied. */
+  release(key: string, user: string, amount: number): void {
+    this.usage.claim(key, user, -amount, this.needs.time.nowMs + claimMs)
+  }
+
   /** Like `whyNot`, but also claims the amount if it fits. */
-  take(key: string, user: string, amount: number): string | undefined {
-    const whyNot = this.whyNot(user, amount, key)
+  take(key: string, user: string, amount: number, makeRoom?: MakeRoom): string | undefined {
+    const whyNot = this.whyNot(user, amount, key, makeRoom)
     if (whyNot === undefined) this.claim(key, user, amount)
     return whyNot
+  }
+
+  #warnOfDisplacement(user: string): void {
+    const { time, outbox } = this.needs
+    if (time.nowMs < this.#warnedOfDisplacementMs + warnEveryMs) return
+    this.#warnedOfDisplacementMs = time.nowMs
+    outbox.report({
+      event: 'warning',
+      info: `the quota ${this.definition.name} is full, so offline clients are removed to admit those of ${JSON.stringify(user)}: see "jwp usage"`,
+    })
   }
 }
 
@@ -136,9 +178,10 @@ export class Quota {
 export function takeAll(
   user: string,
   needed: readonly (readonly [Quota, key: string, amount: number])[],
+  makeRoom?: MakeRoom,
 ): { readonly quota: Quota; readonly amount: number; readonly whyNot: string } | undefined {
   for (const [quota, key, amount] of needed) {
-    const whyNot = quota.whyNot(user, amount, key)
+    const whyNot = quota.whyNot(user, amount, key, makeRoom)
     if (whyNot !== undefined) return { quota, amount, whyNot }
   }
   for (const [quota, key, amount] of needed) quota.claim(key, user, amount)
