@@ -104,6 +104,18 @@ test("an external account source's valid answer is parsed, and a malformed one t
     t.throws(() => readAccount(answer, undefined), { message })
 })
 
+test("a provider's answer with rules under another name, or with an unknown field in a rule, logs nobody in", (t) => {
+  const rule = { may: 'subscribe', filter: 'org/acme/#', verdict: 'allow' }
+  const read = (fields: object) => () => readAccount(JSON.stringify({ allowed: true, ...fields }), 'ann')
+  for (const name of ['permission', 'Permissions', 'jwp_permissions', 'rules'])
+    t.throws(read({ [name]: [rule], permissions: null }), {
+      message: `"${name}" holds ACL rules, which belong in permissions`,
+    })
+  t.throws(read({ permissions: [{ ...rule, who: 'user:bob' }] }), { message: /unknown field "who"/ })
+  t.throws(read({ permissions: rule }), { message: /permissions is not a list/ })
+  t.like(read({ plan: 'gold', permissions: null })(), { ok: true, username: 'ann' })
+})
+
 /** Creates `ExternalAccounts` over a fake account source. */
 function accountsWith(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) {
   const told: ServerInput[] = []

@@ -77,6 +77,50 @@ test('invalid tokens are refused with a reason', async (t) => {
   t.regex(await whyNot(tokenOf({ ...right, sub: '' })), /has no user name/)
 })
 
+async function outcomeOf(claims: object, settings: Partial<TokenSettings> = {}): Promise<string> {
+  const answer = await readerOf(pem, settings).read(tokenOf(claims), nowMs)
+  return answer.ok ? 'accepted' : `${answer.code}: ${answer.info}`
+}
+
+test('a token with an audience is accepted only if --auth-jwt-audience matches it', async (t) => {
+  for (const aud of ['billing', ['billing', 'mail'], 'JWP', 'jwp mail', '', [], null, 7, { jwp: true }])
+    for (const audience of [undefined, 'jwp'])
+      t.regex(
+        await outcomeOf({ aud }, { audience }),
+        /^bad-token: .*--auth-jwt-audience/,
+        JSON.stringify(aud),
+      )
+  t.regex(await outcomeOf({ aud: 'jwp' }), /--auth-jwt-audience/)
+  t.is(await outcomeOf({ aud: 'jwp' }, { audience: 'jwp' }), 'accepted')
+  t.is(await outcomeOf({}), 'accepted')
+  t.regex(await outcomeOf({ iss: 'them' }, { issuer: 'us' }), /--auth-jwt-issuer/)
+})
+
+test('a token whose rules are malformed, or are in another claim, is refused', async (t) => {
+  const rule = { may: 'subscribe', filter: 'org/acme/#', verdict: 'allow' }
+  for (const malformed of [
+    null,
+    rule,
+    JSON.stringify([rule]),
+    ['org/acme/#'],
+    [{ ...rule, verdict: 'Allow' }],
+  ])
+    t.regex(await outcomeOf({ jwp_permissions: malformed }), /^bad-token/)
+  t.regex(await outcomeOf({ jwp_permissions: [{ ...rule, who: 'user:bob' }] }), /unknown field "who"/)
+  for (const claim of [
+    'permissions',
+    'jwp_permission',
+    'jwpPermissions',
+    'https://login.example/jwp_permissions',
+  ])
+    for (const value of [[rule], rule, JSON.stringify([rule]), { jwp_permissions: [rule] }])
+      t.is(
+        await outcomeOf({ [claim]: value }),
+        `bad-token: the token is not good: "${claim}" holds ACL rules, which belong in jwp_permissions`,
+      )
+  t.is(await outcomeOf({ permissions: ['read:orders'], search: { filter: 'verdict' } }), 'accepted')
+})
+
 test('a file without a public key is refused at the start', (t) => {
   const secret = ours.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
   t.throws(() => readerOf(secret), { message: /private key/ })

@@ -11,12 +11,23 @@ import {
   text,
   utf8Length,
   visibleText,
+  type Check,
+  type SessionRule,
 } from '@jwp/protocol'
 import type { ServerInputOf } from '@jwp/server/core'
 
 export type AccountAnswer = ServerInputOf<'accounts-answered'>['answer']
 
-const rules = list(sessionRuleShape, maxSessionRules)
+/** A field that was ignored, such as `who`, could make a rule allow more than its issuer meant. */
+const exactRule: Check<SessionRule> = (value, where) => {
+  const rule = sessionRuleShape(value, where)
+  const unknown = Object.keys(value as object).find((name) => !Object.hasOwn(rule, name))
+  if (unknown !== undefined)
+    throw new Error(`a rule has the unknown field ${shown(unknown)}: expected only may, filter and verdict`)
+  return rule
+}
+
+const rules = list(exactRule, maxSessionRules)
 
 const answerShape = record({
   allowed: flag,
@@ -31,15 +42,11 @@ const answerShape = record({
  * @throws Error that says what is wrong
  */
 export function readAccount(answer: string, asked: string | undefined): AccountAnswer {
-  const {
-    allowed,
-    username = asked,
-    permissions = [],
-    seconds,
-    info,
-  } = answerShape(parsed(answer), 'the answer')
+  const fields = parsed(answer)
+  const { allowed, username = asked, permissions, seconds, info } = answerShape(fields, 'the answer')
   if (!allowed) return { ok: false, info: visibleText(info ?? whyNot(asked)) }
-  return { ok: true, username: nameFrom(username), rules: permissions, validMs: secondsInMs(seconds) }
+  if (permissions === undefined) refuseStrayRules(fields as object, 'permissions')
+  return { ok: true, username: nameFrom(username), rules: permissions ?? [], validMs: secondsInMs(seconds) }
 }
 
 /** @throws Error if the user name is missing or too long */
@@ -51,8 +58,27 @@ export function nameFrom(username: unknown): string {
 }
 
 /** @throws Error that says what is wrong */
-export const rulesFrom = (permissions: unknown): ReturnType<typeof rules> =>
-  permissions === undefined ? [] : rules(permissions, 'permissions')
+export function rulesFrom(claims: Readonly<Record<string, unknown>>): SessionRule[] {
+  const claim = 'jwp_permissions'
+  if (claims[claim] !== undefined) return rules(claims[claim], claim)
+  refuseStrayRules(claims, claim)
+  return []
+}
+
+/**
+ * A login without rules may do all that the cluster allows, so rules under a wrong name must not pass unnoticed. They
+ * are recognised by their fields, even if nested or encoded as a string, since other services' claims can have any name.
+ * @throws Error
+ */
+function refuseStrayRules(fields: object, expected: string): void {
+  for (const [name, value] of Object.entries(fields)) {
+    const json = JSON.stringify(value)
+    if (/"filter\\*":/.test(json) && /"verdict\\*":/.test(json))
+      throw new Error(`${shown(name)} holds ACL rules, which belong in ${expected}`)
+  }
+}
+
+const shown = (name: string): string => `"${visibleText(name.slice(0, 64))}"`
 
 const whyNot = (asked: string | undefined): string =>
   asked === undefined ? 'the token is not good' : `wrong name or secret for ${asked}`

@@ -88,9 +88,12 @@ export class TokenReader {
   #answerFrom(claims: Claims, unixMs: number): AccountAnswer {
     const validMs = Math.floor(Number(claims['exp']) * 1_000 + graceMs - unixMs)
     if (validMs <= 0) return rejection(expired)
+    // RFC 7519, section 4.1.3. The library checks the claim only against a given audience.
+    if (this.settings.audience === undefined && claims['aud'] !== undefined)
+      return rejection('it has an aud claim, but the server has no --auth-jwt-audience to match it')
     try {
       const username = nameFrom(claims[this.settings.nameClaim])
-      return { ok: true, username, rules: rulesFrom(claims['jwp_permissions']), validMs, graceMs }
+      return { ok: true, username, rules: rulesFrom(claims), validMs, graceMs }
     } catch (error) {
       return rejection((error as Error).message)
     }
@@ -133,5 +136,6 @@ function whyRejected({ code, claim, reason }: TokenError): string | undefined {
   if (code === 'ERR_JWT_EXPIRED') return expired
   if (code !== 'ERR_JWT_CLAIM_VALIDATION_FAILED') return undefined
   if (claim === 'nbf' && reason === 'check_failed') return 'it is not valid yet: check the clocks'
-  return `its ${claim} claim is missing or does not match`
+  const setting = claim === 'aud' ? ' --auth-jwt-audience' : claim === 'iss' ? ' --auth-jwt-issuer' : ''
+  return `its ${claim} claim is missing or does not match${setting}`
 }
