@@ -28,7 +28,9 @@ services:
       context: ..
       dockerfile: deploy/Dockerfile
     restart: unless-stopped
-    command: [clock, -lp, '3779', --data, /data]
+    command: [clock, -lp, '3779', --bind, 0.0.0.0, --data, /data]
+    environment:
+      JWP_SECRET: ${JWP_SECRET:-for-this-machine-only}
     healthcheck:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:3779/healthz').then((r) => process.exit(r.ok ? 0 : 1))"]
       interval: 5s

@@ -124,7 +124,9 @@ async function startBehindNginx(t: ExecutionContext): Promise<Site> {
     new RegExp(`^## ${title}$[^]*?(?=^## |(?![^]))`, 'm').exec(guide)![0]
   const settings = ['Under systemd', 'Behind nginx'].map((title) => blocksOf(section(title), 'yaml')[0]![1]!)
   const { serverSecret, operatorToken, passwords } = site.credentials
-  site.alpha.start('clock', ['jwp', 'clock', '-lp', '3779'])
+  site.alpha.start('clock', ['jwp', 'clock', '-lp', '3779', '--bind', '0.0.0.0'], {
+    JWP_SECRET: serverSecret,
+  })
   for (const host of site.servers) {
     const file = host.configure('server.yaml', settings.join('\n').replace('lh: alpha', `lh: ${host.name}`))
     const secrets = {

@@ -6,7 +6,9 @@
  *     jwp init kubernetes --for kubernetes --hosts alpha
  */
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { createConnection } from 'node:net'
 import { join } from 'node:path'
 import { connect } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
@@ -79,6 +81,30 @@ for (const [target, servers, clocks] of [
     t.deepEqual(kept(), before)
   })
 }
+
+for (const [target, file, flags] of [
+  ['systemd', 'alpha/clock.yaml', ['--peers', 'https://localhost:1']],
+  ['compose', 'alpha/clock.yaml', []],
+  ['kubernetes', 'kubernetes/clock-jwp-clocks-0.yaml', []],
+] as const)
+  test(`the clock for ${target} listens on all interfaces`, async (t) => {
+    const { cluster, path } = new InitFolder(t, target)
+    const port = await freePort()
+    const store = flags.length > 0 ? flags : ['--data', join(cluster.folder, 'clock')]
+    const clock = cluster.start('clock', port, [
+      'clock',
+      '--config',
+      join(path, file),
+      '-lp',
+      String(port),
+      ...store,
+    ])
+    await eventually('the clock listens', () => clock.printed().includes('listening on port'))
+    // A port on 127.0.0.1 does not answer at this address.
+    const socket = createConnection(port, '127.0.0.2')
+    t.teardown(() => socket.destroy())
+    await t.notThrowsAsync(once(socket, 'connect'))
+  })
 
 test("a strict server and its clock run from the release's files, and refuse an anonymous client", async (t) => {
   const folder = new InitFolder(t, 'kubernetes')

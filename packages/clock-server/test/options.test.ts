@@ -6,7 +6,7 @@ const etcd = ['http://127.0.0.1:1']
 
 const table: readonly (readonly [options: object, says: string])[] = [
   [{ listenPort: -1 }, 'listenPort (-lp): a number from 0 to 65535, not -1'],
-  [{ bindHost: 5 }, 'bindHost (-lh): a string, not 5'],
+  [{ bindHost: 5 }, 'bindHost (--bind): a string, not 5'],
   [{ leaseMs: 500 }, 'unknown option leaseMs: expected listenPort, bindHost, file, secret, peers, tls, log'],
   [{ peers: { etcd, leaseMs: 199 } }, 'peers.leaseMs (--lease): 200 to 60000 ms, not 199'],
   [{ peers: { etcd, leaseMs: 60_001 } }, 'peers.leaseMs (--lease): 200 to 60000 ms, not 60001'],

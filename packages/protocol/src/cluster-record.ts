@@ -45,7 +45,7 @@ export interface RecordWrite {
   readonly record: ClusterRecord
   /**
    * Proves that the server knows the secret needed to create the cluster record (`ifVersion` 0). It is the hash of
-   * `recordProofText` for that secret.
+   * `recordProofText` for that secret. Only clocks up to feature level 7 read it; later ones check the link's `proofs`.
    */
   readonly proof?: string | undefined
 }

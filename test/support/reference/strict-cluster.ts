@@ -18,7 +18,7 @@ export class StrictCluster {
   /** Starts the programs that are not running, and waits until the cluster commits. */
   async start(): Promise<void> {
     const { host, servers } = this
-    this.#start('clock', ['clock', '-lp', '3779', '--data', 'clock'])
+    this.#start('clock', ['clock', '-lp', '3779', '--bind', '0.0.0.0', '--data', 'clock'])
     const shared = ['-lh', host.name, '--peers', servers.join(), '--clock', `${host.name}:3779`, '--strict']
     for (const [k, name] of servers.entries())
       this.#start(name, [

@@ -21,11 +21,10 @@ export const clockOptions = defineOptions({
     help: 'Port for servers, GET_TIME and HTTP',
   },
   bindHost: {
-    flag: 'lh',
-    singleDash: true,
-    kind: host('<host>'),
-    otherwise: 'all interfaces',
-    help: 'Listen on this address only',
+    flag: 'bind',
+    kind: host('<address>'),
+    otherwise: 'loopback, or all interfaces if --advertise or the TLS certificate names a network address',
+    help: 'Local address to listen on; 0.0.0.0 or :: for all interfaces',
   },
   file: {
     flag: 'file',
@@ -38,10 +37,10 @@ export const clockOptions = defineOptions({
     flag: 'ms',
     singleDash: true,
     kind: secretText('<secret>'),
-    otherwise: 'none, so a server must be on this host or have a TLS certificate',
+    otherwise: 'none, so a server must connect through loopback or have a TLS certificate',
     env: 'JWP_SECRET',
     file: 'secret-file',
-    help: "A server's secret, with which it can create the record of a strict cluster from another host",
+    help: "The servers' secret, with which those on other hosts prove that they belong to the cluster",
   },
 })
 

@@ -1,6 +1,6 @@
 /**
- * The clock's net-ipc links to its clients. Validates their requests, and batches the answers to one read into one
- * frame.
+ * The clock's net-ipc links to its clients. Admits and validates their requests, and batches the answers to one read
+ * into one frame.
  */
 import type { AskerId } from '@jwp/clock-server/core'
 import {
@@ -31,11 +31,13 @@ export class ClientLinks {
   readonly #versions = new WeakMap<Link, number>()
   /** Links whose last request used the compact encoding. Their timestamps are sent in that encoding too. */
   readonly #packed = new WeakSet<Link>()
+  readonly #admitted = new WeakSet<Link>()
   #nextId = 1
 
   constructor(
     handle: (input: ClientInput) => void,
     private readonly askRecord: (request: RecordRequest, link: Link) => void,
+    private readonly whyNotAdmitted: (firstRequest: unknown, link: Link) => string | undefined,
   ) {
     this.#handle = handle
   }
@@ -86,6 +88,14 @@ export class ClientLinks {
 
   #received(asker: AskerId, link: Link, raw: unknown): boolean {
     try {
+      if (!this.#admitted.has(link)) {
+        const info = this.whyNotAdmitted(raw, link)
+        if (info !== undefined) {
+          this.#refuse(asker, link, info)
+          return false
+        }
+        this.#admitted.add(link)
+      }
       if ((raw as { type?: unknown } | null | undefined)?.type === 'RECORD') {
         this.askRecord(recordRequestShape(raw, 'RECORD'), link)
         return true

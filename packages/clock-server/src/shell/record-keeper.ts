@@ -2,15 +2,13 @@
  * Handles servers' reads and writes of a strict cluster's record: its term, root and members. Requests that arrive
  * together share one read of the store, so that a flood of reads delays no write.
  */
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import {
   appliesTo,
-  recordProofText,
   type ClusterRecord,
   type EtcdMembers,
   type RecordRequest,
   type RecordResult,
-  type RecordWrite,
 } from '@jwp/protocol/internal'
 
 export interface StoredRecord {
@@ -31,8 +29,6 @@ export interface RecordStore {
 }
 
 export interface RecordClient {
-  /** The client has presented a certificate from the cluster's CA, or runs on this machine. */
-  readonly isTrusted: boolean
   answer(result: RecordResult): void
 }
 
@@ -45,21 +41,15 @@ export class RecordKeeper {
   #waiting: (readonly [RecordRequest, RecordClient])[] = []
   #serving: Promise<void> | undefined
 
-  /** @param secret without TLS, a remote server must prove that it knows this secret to create the cluster's record */
-  constructor(
-    private readonly store: RecordStore,
-    private readonly secret: string | undefined,
-  ) {}
+  constructor(private readonly store: RecordStore) {}
 
   ask(request: RecordRequest, client: RecordClient): void {
-    const { nonce, write } = request
-    const info =
-      this.#waiting.length >= maxWaiting
-        ? 'too many requests are waiting'
-        : write?.ifVersion === 0 && !client.isTrusted && !this.#isProved(write)
-          ? "only an authenticated server may create it: use TLS, or start the clock with that server's secret (JWP_SECRET)"
-          : undefined
-    if (info !== undefined) return client.answer({ type: 'RECORD_RESULT', nonce, info })
+    if (this.#waiting.length >= maxWaiting)
+      return client.answer({
+        type: 'RECORD_RESULT',
+        nonce: request.nonce,
+        info: 'too many requests are waiting',
+      })
     this.#waiting.push([request, client])
     this.#serving ??= this.#serve()
   }
@@ -67,12 +57,6 @@ export class RecordKeeper {
   /** Resolves when no write is under way. */
   async settled(): Promise<void> {
     await this.#serving
-  }
-
-  #isProved({ proof = '' }: RecordWrite): boolean {
-    if (this.secret === undefined) return false
-    const expected = sha256Hex(recordProofText(this.secret))
-    return timingSafeEqual(Buffer.from(sha256Hex(proof)), Buffer.from(sha256Hex(expected)))
   }
 
   #whyReadOnly(): Promise<string | undefined> {

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
-import { clockProtocolVersions, isLoopbackHost, softwareVersion, type ClockAddress } from '@jwp/protocol'
+import { clockProtocolVersions, softwareVersion, type ClockAddress } from '@jwp/protocol'
 import type { RecordRequest } from '@jwp/protocol/internal'
 import { defaultHost, faultAmong, settingsFrom, type GivenOptions, type Options } from '@jwp/protocol/options'
 import { certificateWarning, contextOf, type TlsIdentity } from '@jwp/lines'
@@ -17,10 +17,11 @@ import {
   unauthenticatedLimit,
   type Link,
 } from '@jwp/transport'
-import { FileAddonUnavailable } from '@jwp/transport/internal'
+import { FileAddonUnavailable, reachesNetwork, type ListenHosts } from '@jwp/transport/internal'
 import { ClientLinks } from './client-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
+import { clockHostsOf } from './clock-hosts.js'
 import { ClockLog, type ClockLogSettings } from './clock-log.js'
 import { CertificateExpiry } from '@jwp/transport/internal'
 import { clockMetrics } from './clock-metrics.js'
@@ -28,6 +29,7 @@ import { credentialsFault } from './etcd/check-credentials.js'
 import { FileClock } from './file-clock.js'
 import { answerTime } from './get-time.js'
 import { httpRoutes } from './http-routes.js'
+import { whyNoMember } from './membership.js'
 import { PeerClock } from './peer-clock.js'
 import { RecordKeeper } from './record-keeper.js'
 
@@ -49,7 +51,10 @@ export interface ClockPeersOptions extends GivenOptions<typeof clockPeersOptions
   readonly etcd: readonly string[]
   /** For `https://` addresses: the CA of etcd, and a client certificate with its key. Default: Node's CAs, and none. */
   readonly tls?: { readonly [Part in 'ca' | 'cert' | 'key']?: Buffer | string | undefined } | undefined
-  /** Where servers reach this clock. Default: the address it is bound to, else `localhost`, and its port. */
+  /**
+   * Where servers reach this clock. Without `bindHost`, a network address makes it listen on all interfaces. Default: the
+   * address it is bound to, else `localhost`, and its port.
+   */
   readonly advertised?: ClockAddress | undefined
 }
 
@@ -86,6 +91,8 @@ export async function startClock(options: ClockProcessOptions): Promise<RunningC
   return shell
 }
 
+const refusalsLoggedEveryMs = 60_000
+
 class ClockShell implements RunningClock {
   readonly #expiry = new CertificateExpiry()
   readonly #options: ClockProcessOptions
@@ -95,12 +102,14 @@ class ClockShell implements RunningClock {
       this.#engine?.handle(input)
     },
     (request, link) => this.#askRecord(request, link),
+    (request, link) => this.#whyNotAdmitted(request, link),
   )
   #records: RecordKeeper | undefined
   #port!: SharedPort
   /** Set during start-up, before the first request. */
   #engine: ClockEngine | undefined
   #ending = false
+  #refusalLoggedMs = -Infinity
   #resolveStopped!: (reason: { exitCode: number; info: string }) => void
   readonly stopped = new Promise<{ exitCode: number; info: string }>((resolve) => {
     this.#resolveStopped = resolve
@@ -129,7 +138,7 @@ class ClockShell implements RunningClock {
   }
 
   async start(): Promise<void> {
-    const { peers, file } = this.#options
+    const { peers, file, bindHost, tls } = this.#options
     checkValues(clockOptions, this.#options, ['peers', 'tls', 'log'])
     if (peers !== undefined) {
       checkPeers(peers)
@@ -137,13 +146,16 @@ class ClockShell implements RunningClock {
       // leadership.
       loadPromClient()
     }
-    this.#port = await this.#listen()
+    checkTls(tls)
+    const hosts = clockHostsOf(bindHost, peers?.advertised?.host, tls)
+    this.#port = await this.#listen(hosts)
     if (peers !== undefined) this.#joinPeers(peers)
     else await this.#openFile(file ?? defaultCeilingPath(this.port))
-    const { tls } = this.#options
     const warning = tls && certificateWarning(tls, Date.now())
     if (warning !== undefined) this.#log.warn(warning)
     this.#log.info(`listening on port ${this.port}`, { port: this.port, ...this.#engine?.about })
+    if (!reachesNetwork(hosts))
+      this.#log.info('only this machine can connect; --bind admits servers on others')
   }
 
   note(info: string): void {
@@ -165,13 +177,20 @@ class ClockShell implements RunningClock {
     return this.stopped
   }
 
-  #askRecord(request: RecordRequest, link: Link): void {
+  #whyNotAdmitted(request: unknown, { remoteHost }: Link): string | undefined {
     const { tls, secret } = this.#options
+    const info = whyNoMember({ hasTls: tls !== undefined, secret }, remoteHost, request)
+    if (info !== undefined && performance.now() >= this.#refusalLoggedMs + refusalsLoggedEveryMs) {
+      this.#refusalLoggedMs = performance.now()
+      this.#log.warn(`refused ${remoteHost}: ${info}`)
+    }
+    return info
+  }
+
+  #askRecord(request: RecordRequest, link: Link): void {
     if (this.#engine === undefined || this.#ending) return
-    this.#records ??= new RecordKeeper(this.#engine.records, secret)
+    this.#records ??= new RecordKeeper(this.#engine.records)
     this.#records.ask(request, {
-      // With TLS, every link is trusted, because it has presented a certificate from the cluster's CA.
-      isTrusted: tls !== undefined || isLoopbackHost(link.remoteHost),
       answer: (result) => {
         link.send({ ...result })
         link.flush()
@@ -235,9 +254,8 @@ class ClockShell implements RunningClock {
     this.#resolveStopped(reason)
   }
 
-  async #listen(): Promise<SharedPort> {
-    const { listenPort, bindHost, tls } = this.#options
-    checkTls(tls)
+  async #listen(hosts: ListenHosts): Promise<SharedPort> {
+    const { listenPort, tls } = this.#options
     this.#expiry.set({ tls: tls?.cert, ca: tls?.ca })
     const leadership = (): LeadershipState | undefined => this.#engine?.leadership
     const http = httpRoutes({
@@ -249,7 +267,7 @@ class ClockShell implements RunningClock {
       return await SharedPort.listen(
         {
           port: listenPort,
-          host: bindHost,
+          host: hosts,
           tls,
           admission: { ...defaultAdmissionLimits, unauthenticated: unauthenticatedLimit() },
         },

@@ -14,10 +14,11 @@ import { readPem, tlsIdentityFrom } from '../../shared/secrets/tls-files.js'
 
 /** Reads secrets and certificates, and writes nothing. @throws CliFailure */
 export function clockSettingsOf(flags: FlagRecord): ClockProcessOptions {
-  const { data, peers } = settingsOf(clockCommandOptions, flags)
+  const { listenHost, data, peers } = settingsOf(clockCommandOptions, flags)
   const { file, ...settings } = settingsOf(clockOptions, flags)
   return {
     ...settings,
+    bindHost: settings.bindHost ?? listenHost,
     secret: givenSecret(clockOptions.secret, flags),
     file: data === undefined ? file : join(data, 'clock.json'),
     peers: peers && peersOf(peers, flags),

@@ -47,7 +47,7 @@ async function start(options: ClockProcessOptions): Promise<RunningClock> {
           "use another port (-lp), unless your cluster's clock already runs there",
         )
       case 'cannot-listen':
-        throw CliFailure.cannotListen(error.message, 'use another port or address (-lp, -lh)')
+        throw CliFailure.cannotListen(error.message, 'use another port or address (-lp, --bind, -lh)')
       case 'bad-option':
         throw CliFailure.usage(error.message, 'jwp clock --help')
       case 'tls':

@@ -49,12 +49,12 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
   if (root?.clock.refusal !== undefined)
     wrong(
       `a clock is running but gives no usable timestamps, so ${root.name} is using hybrid time: ${root.clock.refusal}`,
-      "check the clock's log for the cause, such as an etcd that is full or unreachable",
+      "check the clock's log for the cause, such as a missing secret, or an etcd that is full or unreachable",
     )
   else if (root?.clock.mode === 'hybrid')
     wrong(
       `the clock ${root.clock.host}:${root.clock.port} is unreachable: ${root.name} is using hybrid time`,
-      'restore connectivity, or restart it with its previous flags, including any --data or --etcd',
+      'restore connectivity, or restart it with its previous flags, including any --data or --etcd; for servers on other hosts it needs --bind',
     )
   for (const server of servers.filter(({ pending }) => pending >= mostPending))
     wrong(

@@ -1,10 +1,17 @@
 /** Clock options that exist only on the command line. The others are in `@jwp/clock-server/options`. */
 import { severalClocksGroup } from '@jwp/clock-server/options'
-import { defineOptions, text } from '@jwp/protocol/options'
+import { defineOptions, host, text } from '@jwp/protocol/options'
 import { baseUrls, endpoint } from './endpoint-kinds.js'
 import { logOptions } from './server-command-options.js'
 
 export const clockCommandOptions = defineOptions({
+  listenHost: {
+    flag: 'lh',
+    singleDash: true,
+    kind: host('<host>'),
+    otherwise: 'see --bind',
+    help: 'Listen on this address only, unless --bind is given',
+  },
   data: {
     flag: 'data',
     kind: text('<folder>'),
@@ -22,7 +29,7 @@ export const clockCommandOptions = defineOptions({
   advertise: {
     flag: 'advertise',
     kind: endpoint,
-    otherwise: '-lh (or localhost) and -lp',
+    otherwise: '--bind or -lh (or localhost), and -lp',
     group: severalClocksGroup,
     needs: ['peers'],
     help: 'Address at which servers reach this clock',

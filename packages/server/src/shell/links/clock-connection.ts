@@ -1,7 +1,8 @@
 /** A link to a clock with one pending request at a time. It connects on demand, and reconnects after a failure. */
-import type { DialAttempt, DialIdentity } from '@jwp/lines'
-import { ForeignVersion, MalformedMessage, type ClockAddress } from '@jwp/protocol'
+import type { DialAttempt } from '@jwp/lines'
+import { ForeignVersion, isLoopbackHost, MalformedMessage, type ClockAddress } from '@jwp/protocol'
 import { dialLink, type Link } from '@jwp/transport'
+import type { ServerIdentity } from './dial-identity.js'
 
 export abstract class ClockConnection<Request> {
   /** The pending request; undefined once it is answered. */
@@ -12,10 +13,10 @@ export abstract class ClockConnection<Request> {
   /** The link was already open when the last request was sent, so the clock had the full timeout to answer. */
   #wasOpenAtLastRequest = false
 
-  constructor(private readonly identity: DialIdentity) {}
+  constructor(private readonly identity: ServerIdentity) {}
 
-  /** @param isFirst this is the first request on the link */
-  protected abstract encode(request: Request, isFirst: boolean): Parameters<Link['send']>[0]
+  /** @param isFirst this is the first request on the link, which must be a plain object */
+  protected abstract encode(request: Request, isFirst: boolean): object
   /** @throws MalformedMessage */
   protected abstract received(raw: unknown): void
   protected abstract failed(request: Request, info: string): void
@@ -42,7 +43,9 @@ export abstract class ClockConnection<Request> {
 
   #write(link: Link, isFirst: boolean): void {
     if (this.request === undefined) return
-    link.send(this.encode(this.request, isFirst))
+    const message = this.encode(this.request, isFirst)
+    const proofs = this.identity.clockProofs
+    link.send(isFirst && proofs !== undefined ? { ...message, proofs } : message)
     link.flush()
   }
 
@@ -66,9 +69,10 @@ export abstract class ClockConnection<Request> {
           }
           this.#write(link, true)
         },
-        onFailure: (_why, info) => {
+        onFailure: (why, info) => {
           this.#dialling = undefined
-          this.#refuse(info)
+          const mayNeedBind = why === 'refused' && !isLoopbackHost(clock.host)
+          this.#refuse(mayNeedBind ? `${info}; if the clock runs, it may lack --bind` : info)
         },
       },
     )

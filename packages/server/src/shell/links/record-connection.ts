@@ -2,11 +2,11 @@
  * In strict mode, reads and writes the cluster record (term, root and members) that the clock servers store. Any
  * clock can answer, and several may be asked at once, so each has a link of its own.
  */
-import type { DialIdentity } from '@jwp/lines'
 import { clockMessageFromWire } from '@jwp/protocol'
 import { recordResultShape, type RecordRequest } from '@jwp/protocol/internal'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import { ClockConnection } from './clock-connection.js'
+import type { ServerIdentity } from './dial-identity.js'
 
 /** The error text of a clock that is too old to keep a record. */
 const unknownRequest = 'not a message of the clock protocol'
@@ -16,7 +16,7 @@ export class RecordConnections {
 
   constructor(
     private readonly handle: (input: ServerInput) => void,
-    private readonly identity: DialIdentity,
+    private readonly identity: ServerIdentity,
   ) {}
 
   ask(effect: ServerEffectOf<'ask-record'>): void {
@@ -34,7 +34,7 @@ export class RecordConnections {
 class RecordConnection extends ClockConnection<RecordRequest> {
   constructor(
     private readonly handle: (input: ServerInput) => void,
-    identity: DialIdentity,
+    identity: ServerIdentity,
   ) {
     super(identity)
   }

@@ -7,8 +7,8 @@ import {
   type ClockMessage,
 } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
-import type { DialIdentity } from '@jwp/lines'
 import { ClockConnection } from './clock-connection.js'
+import type { ServerIdentity } from './dial-identity.js'
 
 type TimeRequest = Extract<ClockMessage, { type: 'TIME' }>
 
@@ -18,7 +18,7 @@ export class TimestampConnection extends ClockConnection<TimeRequest> {
 
   constructor(
     private readonly handle: (input: ServerInput) => void,
-    identity: DialIdentity,
+    identity: ServerIdentity,
   ) {
     super(identity)
   }
@@ -36,7 +36,9 @@ export class TimestampConnection extends ClockConnection<TimeRequest> {
     const message = clockMessageFromWire(raw)
     this.#isPacked = speaksPackedClock(raw)
     if (message.type === 'TIME') return
-    const { nonce } = message
+    // A clock that refuses the link itself names no request.
+    const isOfLink = message.type === 'TIME_REFUSED' && message.nonce === 0
+    const nonce = isOfLink ? (this.request?.nonce ?? 0) : message.nonce
     this.request = undefined
     if (message.type === 'GRANT')
       this.handle({ type: 'clock-granted', nonce, start: message.start, count: message.count })
