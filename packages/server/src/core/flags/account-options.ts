@@ -129,11 +129,11 @@ export const accountOptions = defineOptions({
   authJwtAudience: {
     flag: 'auth-jwt-audience',
     kind: text('<text>'),
-    otherwise: 'any',
+    otherwise: 'none, so tokens with an audience are refused',
     env: 'JWP_AUTH_JWT_AUDIENCE',
     group: groups.accounts,
     mustMatch: true,
-    help: 'Required token audience (aud); set it if the issuer also serves other services',
+    help: 'Required token audience (aud)',
   },
   authJwtName: {
     flag: 'auth-jwt-name',
