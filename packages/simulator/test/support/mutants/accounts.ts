@@ -3,6 +3,22 @@ import type { Mutant } from './mutant.js'
 
 export const accountsMutants: readonly Mutant[] = [
   {
+    title: 'a root admits a child before its own restrictions are in its log',
+    file: 'server/dist/core/replication/joining/join-requests.js',
+    from: 'host.settings.hasUnloggedRestriction',
+    to: 'false',
+    in: 'a-child-joins-before-the-root-has-logged-its-settings.json',
+    breaks: 'every server inherits the stored settings',
+  },
+  {
+    title: 'a closed cluster keeps the accounts that strangers registered at a second cluster',
+    file: 'server/dist/core/broker/screening/entry-rules.js',
+    from: ' && !this.#mayBeIntruder(username)',
+    to: '',
+    in: 'a-stranger-registers-at-a-second-cluster-that-joins-a-closed-one.json',
+    breaks: 'every server inherits the stored settings',
+  },
+  {
     title: 'a login lookup from another server accepts any password',
     file: 'server/dist/core/broker/logins/login-flood.js',
     from: 'question.salt === salt && isSameSecret',
