@@ -68,6 +68,8 @@ export function aclRules(guests: readonly string[] = []): object[] {
         ...guests,
       ),
     ),
+    ...named(...shared).map((who) => ({ verdict: 'allow', may: 'group', filter: 'shared', who })),
+    ...named(...workers).map((who) => ({ verdict: 'allow', may: 'group', filter: 'workers', who })),
     ...allow('tenant/#', named(...tenant, ...archive, ...inspector)),
     ...allow('chat/#', named(...chatters, ...users.listener, ...pages)),
     ...allow('socket.io/#', named(...webServers)),

@@ -1,5 +1,6 @@
 /** ACLs for MQTT.js at real servers: client ids, wills and shared subscriptions. */
 import { once } from 'node:events'
+import { PassThrough } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import { connect, type IClientOptions, type MqttClient } from 'mqtt'
 import type { RunningServer } from '@jwp/server'
@@ -176,3 +177,14 @@ for (const protocolVersion of [4, 5] as const)
     late.mqtt.stream.destroy()
     t.deepEqual(await upTo('will/late'), ['will/late'])
   })
+
+test('the log names the command that a refused shared subscription needs', async (t) => {
+  let logged = ''
+  const stream = new PassThrough().on('data', (line) => (logged += line))
+  const server = await serve(t, { operatorToken, access: 'closed', log: { stream } })
+  await rule(server, 'allow subscribe jobs/#')
+  const { mqtt } = await device(t, server)
+  await t.throwsAsync(mqtt.subscribeAsync('$share/mailer/jobs/#', { qos: 1 }), { message: /Not authorized/ })
+  await eventually('the refusal is logged', () => logged.includes('refused a shared subscription'))
+  t.regex(logged, /jwp access allow group mailer --who anonymous/)
+})

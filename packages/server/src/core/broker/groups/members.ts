@@ -25,6 +25,8 @@ import { deadFilterOf, type Leaving } from './rows.js'
 import { levelFive } from '../common/level-five.js'
 
 const maxPerClient = 256
+/** Until the ACLs change, so that a client cannot fill the log by trying names. */
+const maxLoggedDenials = 32
 /**
  * A timer that fires this late indicates a process stall, after which lease renewals may still be unread in the
  * sockets.
@@ -43,6 +45,7 @@ export class Members implements SessionListener {
   /** The memberships that may have a confirmation, jobs or a notice to receive. */
   readonly #due = new Set<Membership>()
   readonly #changed = new Set<string>()
+  readonly #loggedDenials = new Set<string>()
   /** Clients whose logins were renewed in this turn. */
   readonly #renewed = new Set<ClientId>()
   /** The callbacks registered with `whenRulesChange`, by client. */
@@ -92,6 +95,7 @@ export class Members implements SessionListener {
     if (filtersOverlap(request.filter, deadFilterOf(request)))
       return refusal('malformed', 'a group cannot consume its own dead letters')
     const denied = this.#whyDenied(client, request)
+    if (denied !== undefined && client.protocol === 'mqtt') this.#logDenial(denied)
     if (denied !== undefined) return denied
     if ((this.#byClient.get(client.id)?.size ?? 0) >= maxPerClient)
       return refusal('no-room', `a connection joins at most ${maxPerClient} groups`)
@@ -197,6 +201,7 @@ export class Members implements SessionListener {
     const hasChanged = this.#rules !== now
     if (!hasChanged && this.#renewed.size === 0) return
     this.#rules = now
+    if (hasChanged) this.#loggedDenials.clear()
     const renewed = [...this.#renewed].flatMap((id) => [...(this.#byClient.get(id) ?? [])])
     this.#renewed.clear()
     for (const each of hasChanged ? this.#all() : renewed) {
@@ -209,6 +214,13 @@ export class Members implements SessionListener {
       this.#waiting.delete(id)
       retry()
     }
+  }
+
+  /** MQTT gives the client only a code, so the operator must learn the remedy from the log. */
+  #logDenial({ info }: Refusal): void {
+    if (this.#loggedDenials.has(info) || this.#loggedDenials.size >= maxLoggedDenials) return
+    this.#loggedDenials.add(info)
+    this.needs.outbox.report({ event: 'warning', info: `refused a shared subscription: ${info}` })
   }
 
   #whyDenied({ member }: ClientState, request: ConsumeRequest): Refusal | undefined {
