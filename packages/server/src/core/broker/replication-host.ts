@@ -43,7 +43,11 @@ export function replicationHostOf(broker: BrokerComponents, status: () => Server
     messages: new PeerMessages({ ...broker, status }),
     linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
     shutdown: new Shutdown(broker),
-    treeListeners: { first: takeovers, beforeLog: [sweep, roomMembers], afterLog: [loads, copier] },
+    treeListeners: {
+      first: takeovers,
+      beforeLog: [sweep, roomMembers],
+      afterLog: [loads, copier, broker.settingChanges],
+    },
     logFollower: broker.tracing,
     projections: projectionsOf(broker),
   }

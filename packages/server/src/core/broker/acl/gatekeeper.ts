@@ -32,6 +32,8 @@ export class Gatekeeper {
   readonly own = new Map<StoredSetting, SettingVerdict>()
   /** Those of `own` that the log has yet to confirm. */
   readonly unconfirmed: Set<StoredSetting>
+  /** The restrictions that a neighbour was started with. They count until the log has a value. */
+  readonly overheard = new Set<StoredSetting>()
 
   constructor(private readonly needs: GatekeeperNeeds) {
     const { limits, reachesNetwork = false, disk } = needs.options
@@ -48,7 +50,13 @@ export class Gatekeeper {
     const own = this.own.get(setting)
     if (own === 'deny' || (own !== undefined && this.unconfirmed.has(setting))) return own
     const stored = this.needs.permissions.setting(setting)
-    return stored === 'default' ? (own ?? stored) : stored
+    if (stored !== 'default') return stored
+    return own ?? (this.overheard.has(setting) ? 'deny' : 'default')
+  }
+
+  /** The cluster is closed, but this server's ACLs will say so only once that is in its log. */
+  get awaitsClosedAccess(): boolean {
+    return this.overheard.has('access') && this.needs.permissions.setting('access') === 'default'
   }
 
   /** A restriction would be pointless if every stranger could get an account. */

@@ -1,13 +1,16 @@
 /**
  * Stores the settings that this server was started with. It does so once, or two servers with different settings would
- * never stop overwriting each other's.
+ * never stop overwriting each other's. A server without a setting also stores a neighbour's restriction, which an older
+ * release announces but cannot store.
  */
 import { maxOperatorWordsLength, type AccessBody } from '@jwp/protocol'
 import { levelEight } from '@jwp/protocol/internal'
+import type { ChildJoined, ParentFound, TreeListener } from '../../replication/services.js'
 import type { CommonParts } from '../common/parts.js'
 import {
   keyOfSetting,
   settingText,
+  storedSettings,
   type SettingVerdict,
   type StoredSetting,
 } from '../common/stored-settings.js'
@@ -18,12 +21,12 @@ export interface SettingChangesNeeds extends Pick<
   CommonParts,
   'levelGate' | 'log' | 'outbox' | 'ownEntries' | 'platform' | 'quarantine' | 'self'
 > {
-  readonly gatekeeper: Pick<Gatekeeper, 'own' | 'unconfirmed'>
+  readonly gatekeeper: Pick<Gatekeeper, 'overheard' | 'own' | 'unconfirmed'>
   readonly permissions: Pick<Permissions, 'rowOf' | 'setting'>
   readonly loads: { isCurrent(): boolean }
 }
 
-export class SettingChanges {
+export class SettingChanges implements TreeListener {
   /** The sequence numbers of the changes that are published and not yet applied. */
   readonly #underWay = new Map<StoredSetting, number>()
 
@@ -32,21 +35,44 @@ export class SettingChanges {
   /** Whether this server has a restriction that is about to enter its log. */
   get hasUnloggedRestriction(): boolean {
     const { gatekeeper, log, self } = this.needs
-    return [...gatekeeper.own].some(([setting, verdict]) => {
-      if (verdict !== 'deny') return false
+    return storedSettings.some((setting) => {
+      const own = gatekeeper.own.get(setting)
+      if (own !== 'deny' && !gatekeeper.overheard.has(setting)) return false
       const n = this.#underWay.get(setting)
-      return n === undefined ? this.#isDue(setting, verdict) : log.lastNumber(self.publisher) < n
+      if (n !== undefined) return log.lastNumber(self.publisher) < n
+      return own === 'deny' && this.#isDue(setting, own)
     })
   }
 
   /** Call before a turn's entries are sent. */
   advance(): void {
-    const { gatekeeper, loads, quarantine } = this.needs
-    if (gatekeeper.own.size === 0 || !loads.isCurrent() || quarantine.isOn) return
+    const { gatekeeper, permissions, loads, quarantine } = this.needs
+    if (gatekeeper.own.size + gatekeeper.overheard.size === 0 || !loads.isCurrent() || quarantine.isOn) return
     for (const [setting, verdict] of gatekeeper.own) {
       if (this.#underWay.has(setting)) continue
       if (this.#isStored(setting, verdict)) gatekeeper.unconfirmed.delete(setting)
       else if (this.#isDue(setting, verdict)) this.#store(setting, verdict)
+    }
+    for (const setting of gatekeeper.overheard)
+      if (permissions.setting(setting) !== 'default') gatekeeper.overheard.delete(setting)
+      else if (!this.#underWay.has(setting)) this.#store(setting, 'deny')
+  }
+
+  parentFound({ answer }: ParentFound): void {
+    this.#hear(answer.settings)
+  }
+
+  childJoined({ settings }: ChildJoined): void {
+    this.#hear(settings)
+  }
+
+  #hear(theirs: ChildJoined['settings'] = []): void {
+    const { gatekeeper } = this.needs
+    for (const setting of storedSettings) {
+      const isRestricted = theirs.some(
+        ({ flag, value }) => `${flag} ${value}` === settingText(setting, 'deny'),
+      )
+      if (isRestricted && !gatekeeper.own.has(setting)) gatekeeper.overheard.add(setting)
     }
   }
 

@@ -387,6 +387,8 @@ class LoginAttempt {
     const name = this.#unknownName
     if (memberRights.whyNot(member) !== undefined || (name !== undefined && this.needs.directory.find(name)))
       return this.#refuse(unavailable(`the account ${name ?? member.username} has just changed, try again`))
+    if (this.needs.gatekeeper.awaitsClosedAccess)
+      return this.#refuse(unavailable('this server is catching up, try again'))
     // A client that resumes its session may have been checked before this server had the cluster's settings.
     const unwelcome = member.username === anonymous && this.needs.gatekeeper.whyNoAnonymous(this.client)
     if (unwelcome) return this.#refuse(unwelcome)

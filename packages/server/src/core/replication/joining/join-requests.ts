@@ -279,7 +279,8 @@ export class JoinRequests {
     outbox.report({ event: 'child-joined', child: child.id, size: message.size })
     for (const warning of settingMismatches(address.name, options.settings, message.settings))
       outbox.report(warning)
-    treeListeners.childJoined({ child, common, needsSnapshot: common < Math.max(log.base, message.base) })
+    const needsSnapshot = common < Math.max(log.base, message.base)
+    treeListeners.childJoined({ child, common, needsSnapshot, settings: message.settings })
   }
 
   #checkAbove(requester: Authenticate | Check, answer: OpenCheck['answer']): void {

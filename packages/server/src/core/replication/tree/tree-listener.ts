@@ -18,6 +18,8 @@ export interface ChildJoined {
   readonly common: LogIndex
   /** The child must be sent a snapshot, because one of the two servers has dropped entries beyond the common prefix. */
   readonly needsSnapshot: boolean
+  /** The options that the child was started with, as far as they must match. */
+  readonly settings?: ServerMessageOf<'AUTHENTICATE'>['settings']
 }
 
 export interface BecameRoot {
