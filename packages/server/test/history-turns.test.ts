@@ -72,3 +72,25 @@ test('the backlog that a purge drops is counted exactly, in short turns', (t) =>
   t.deepEqual(s.losses, { 'pending purge': 18_000 })
   t.true(Math.max(...turns) < 4_000, String(Math.max(...turns)))
 })
+
+test('devices that stay offline are not visited again while the history stores and expires messages', (t) => {
+  const s = new HistoryCore()
+  for (const k of range(0, 16)) {
+    const say = s.logIn('ann', { device: `d${k}` })
+    say({ command: 'SUBSCRIBE', filters: [`fleet/${k}`], durable: true })
+    say({ command: 'LOGOUT' })
+  }
+  const [first] = s.publish((k) => `fleet/${k}`, 16)
+  s.publish('other', 100)
+  let visits = 0
+  for (const [, row] of s.lone.core.inspect().presence().users) {
+    const { durable } = row
+    Object.defineProperty(row, 'durable', { get: () => (visits++, durable) })
+  }
+  for (const _ of range(0, 5)) s.publish('other', 100)
+  t.is(visits, 0)
+  s.logIn('ann', { device: 'd0' })
+  s.lone.pass(2_000)
+  t.true(visits > 0)
+  t.deepEqual(numbersOf([...s.lone.linesOfLast()]), [first])
+})

@@ -96,7 +96,8 @@ test("the load report shows why the oldest log entry is still kept: for a user's
         tables: {
           droppableUpTo: () => Infinity,
           oldestNeeded: () =>
-            new PendingUsers(partial({ rows: () => rows, row: (key) => rows.get(key) }), 'all').oldest,
+            new PendingUsers(partial({ rows: () => rows, row: (key) => rows.get(key) }), 'all', partial({}))
+              .oldest,
         },
       },
       projections: { settle: () => undefined },

@@ -13,9 +13,9 @@ import {
   type PresenceTable,
 } from '@jwp/protocol'
 import type { Restart } from '#dist/core/replication/log/log-projection.js'
-import { backlogStart } from '#dist/core/broker/durable/backlog.js'
+import { backlogRanges, backlogStart } from '#dist/core/broker/durable/backlog.js'
 import { durableStart, heldStart } from '#dist/core/broker/durable/rows.js'
-import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
+import { pendingFiltersOf, PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
 import { Presence } from '#dist/core/broker/presence/presence.js'
 import { offlinePolicies } from '#dist/core/flags/policies.js'
 import { platform } from './support/component-fixture.js'
@@ -332,14 +332,39 @@ test('the incrementally updated index of users with undelivered messages matches
   await fc.assert(
     fc.property(fc.array(step, { maxLength: 6 }), policies, (steps, policy) => {
       const presence = fresh()
-      const users = new PendingUsers(presence, policy)
+      const filters = new Map<string, unknown[]>()
+      const users = new PendingUsers(presence, policy, { set: (id, list) => filters.set(id, [...list]) })
+      let highest = 0
       const startOf = (row: PresenceRow) => Math.min(backlogStart(row, policy), durableStart(row))
       const check = (upTo: number) => {
         const rows = [...presence.rows()]
         const waiting = rows.filter(
           ([key, row]) => startOf({ ...row, cursor: presence.deliveredTo(key) }) < upTo,
         )
-        t.deepEqual([...users.before(upTo)].map(([key]) => key).sort(), waiting.map(([key]) => key).sort())
+        const connected = waiting.filter(([, row]) => row.connections.length > 0)
+        t.deepEqual(
+          users
+            .before(upTo)
+            .map(([key]) => key)
+            .sort(),
+          connected.map(([key]) => key).sort(),
+        )
+        // Offline users stay listed when the index recedes.
+        highest = Math.max(highest, upTo)
+        const offlineBefore = (index: number) => {
+          const offline = rows.filter(([, row]) => row.connections.length === 0 && startOf(row) < index)
+          return new Set([
+            ...offline.flatMap(([, row]) => backlogRanges(row, policy).map(String)),
+            ...offline.flatMap(([key, row]) =>
+              pendingFiltersOf(row).map((it) => `offline ${key} ${String(it)}`),
+            ),
+          ])
+        }
+        const listed = new Set([
+          ...users.offlineBacklogs.each.map(String),
+          ...[...filters].flatMap(([id, list]) => list.map((it) => `${id} ${String(it)}`)),
+        ])
+        t.true(offlineBefore(upTo).isSubsetOf(listed) && listed.isSubsetOf(offlineBefore(highest)))
         const starts = rows.map(([, row]) => (row.connections.length > 0 ? heldStart(row) : startOf(row)))
         t.is(users.oldest.from, Math.min(...starts))
       }
@@ -361,7 +386,7 @@ test('the search for users with undelivered messages below a log index does not 
     entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }),
   ])
   presence.apply(entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }), 101)
-  const users = new PendingUsers(presence, 'all')
+  const users = new PendingUsers(presence, 'all', { set: () => undefined })
   let visits = 0
   const deliveredTo = presence.deliveredTo.bind(presence)
   presence.deliveredTo = (recipient) => (visits++, deliveredTo(recipient))

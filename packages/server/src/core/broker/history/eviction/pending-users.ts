@@ -4,10 +4,14 @@
  */
 import type { LogIndex, PresenceRow } from '@jwp/protocol'
 import { DeadlineQueue } from '../../../base/deadline-queue.js'
+import { finish, type Steps, type TurnBudget } from '../../../base/turn-budget.js'
 import type { OfflinePolicy } from '../../../flags/policies.js'
-import { backlogStart, type OldestBacklog } from '../../durable/backlog.js'
-import { durableStart, heldStart } from '../../durable/rows.js'
+import { backlogRanges, backlogStart, type OldestBacklog } from '../../durable/backlog.js'
+import { durableCursors, durableStart, heldStart } from '../../durable/rows.js'
+import type { PendingFilter } from '../../mqtt-sessions/rows.js'
 import type { Presence } from '../../presence/presence.js'
+import { united, type Interval } from '../values/intervals.js'
+import type { PendingFilters } from './pending-filters.js'
 
 type Table = Pick<Presence, 'deliveredTo' | 'onPending' | 'row' | 'rows'>
 
@@ -17,11 +21,26 @@ type Table = Pick<Presence, 'deliveredTo' | 'onPending' | 'row' | 'rows'>
  */
 export type PendingUser = readonly [recipient: string, stored: PresenceRow, current: PresenceRow]
 
+/** The log ranges that offline users' backlogs may need. */
+export interface OfflineBacklogs {
+  readonly each: readonly Interval[]
+  readonly united: readonly Interval[]
+}
+
+const stepVisits = 128
+const visitUs = 15
+
+export const pendingFiltersOf = (row: PresenceRow): PendingFilter[] =>
+  durableCursors(row).map(([filter, after]) => [filter, after, 'all'])
+
 export class PendingUsers {
   /** Whether the indexes must be rebuilt, because any user's presence row may have changed. */
   #isStale = true
-  /** The users and devices that may have needed stored messages when the history writer last ran. */
+  /** The connected users and devices that may have needed stored messages when the history writer last ran. */
   readonly #listed = new Set<string>()
+  /** The offline ones. A whole fleet can be here for weeks, so each is visited again only when its row changes. */
+  readonly #offline = new Map<string, { readonly row: PresenceRow; readonly ranges: readonly Interval[] }>()
+  #offlineBacklogs: OfflineBacklogs | undefined
   /**
    * All other users and devices, ordered by a lower bound of the log index at which their undelivered messages start.
    */
@@ -35,6 +54,7 @@ export class PendingUsers {
   constructor(
     private readonly table: Table,
     private readonly policy: OfflinePolicy,
+    private readonly filters: Pick<PendingFilters, 'set'>,
   ) {
     table.onPending = (recipient) => {
       if (recipient === undefined) this.#isStale = true
@@ -48,21 +68,64 @@ export class PendingUsers {
     return { from: this.#unread.nextMs, recipient: this.#unread.next }
   }
 
-  /** The recipients whose backlog or durable subscriptions start before this index. */
-  *before(upTo: LogIndex): Generator<PendingUser> {
-    this.#refresh()
-    for (const recipient of this.#ahead.takeDue(upTo - 1)) this.#listed.add(recipient)
+  /** The offline users' backlogs that `before` has listed. Some may start after its index, which does no harm. */
+  get offlineBacklogs(): OfflineBacklogs {
+    if (this.#offlineBacklogs !== undefined) return this.#offlineBacklogs
+    const each: Interval[] = []
+    for (const { ranges } of this.#offline.values()) each.push(...ranges)
+    return (this.#offlineBacklogs = { each, united: united(each) })
+  }
+
+  /** Does the work of `before` in advance, as far as the budget allows. @returns whether `before` has little left to do */
+  prepare(upTo: LogIndex, budget: Pick<TurnBudget, 'run'>): boolean {
+    return budget.run(this.#listDue(upTo)).done === true
+  }
+
+  /**
+   * The connected recipients whose backlog or durable subscriptions start before this index. The offline ones go to
+   * `offlineBacklogs` and the index of filters instead.
+   */
+  before(upTo: LogIndex): PendingUser[] {
+    finish(this.#listDue(upTo))
+    const waiting: PendingUser[] = []
     for (const recipient of this.#listed) {
       const stored = this.table.row(recipient)!
-      const isAbsent = stored.connections.length === 0
-      const row = isAbsent ? stored : { ...stored, cursor: this.table.deliveredTo(recipient) }
+      const row = { ...stored, cursor: this.table.deliveredTo(recipient) }
       const start = this.#startOf(row)
-      if (start < upTo) yield [recipient, stored, row]
+      if (start < upTo) waiting.push([recipient, stored, row])
       else {
         this.#listed.delete(recipient)
         this.#ahead.set(recipient, start)
       }
     }
+    return waiting
+  }
+
+  *#listDue(upTo: LogIndex): Steps<void> {
+    this.#refresh()
+    for (let visits = 1; this.#ahead.nextMs < upTo; visits++) {
+      const recipient = this.#ahead.next!
+      const row = this.table.row(recipient)!
+      this.#ahead.delete(recipient)
+      if (row.connections.length > 0) this.#listed.add(recipient)
+      else this.#listOffline(recipient, row)
+      if (visits % stepVisits === 0) yield stepVisits * visitUs
+    }
+  }
+
+  #listOffline(recipient: string, row: PresenceRow): void {
+    const ranges = backlogRanges(row, this.policy)
+    this.#offline.set(recipient, { row, ranges })
+    if (ranges.length > 0) this.#offlineBacklogs = undefined
+    this.filters.set(`offline ${recipient}`, pendingFiltersOf(row))
+  }
+
+  #unlistOffline(recipient: string): void {
+    const listed = this.#offline.get(recipient)
+    if (listed === undefined) return
+    this.#offline.delete(recipient)
+    if (listed.ranges.length > 0) this.#offlineBacklogs = undefined
+    this.filters.set(`offline ${recipient}`, [])
   }
 
   #refresh(): void {
@@ -73,6 +136,8 @@ export class PendingUsers {
 
   #index(recipient: string): void {
     const row = this.table.row(recipient)
+    if (row !== undefined && row === this.#offline.get(recipient)?.row) return
+    this.#unlistOffline(recipient)
     const start = row === undefined ? Infinity : this.#startOf(row)
     this.#listed.delete(recipient)
     this.#ahead.set(recipient, start)

@@ -7,7 +7,7 @@ import type { OldEntries } from '../../../replication/host.js'
 import type { PendingFilter } from '../../mqtt-sessions/rows.js'
 import { backlogRanges } from '../../durable/backlog.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
-import { durableCursors, durableStart } from '../../durable/rows.js'
+import { durableStart } from '../../durable/rows.js'
 import { firstWhere } from '../../common/first-where.js'
 import type { PolicyEnds } from '../scanning/policy-ends.js'
 import type { RulesNeeds } from '../storage/parts.js'
@@ -16,7 +16,7 @@ import { partsOf, type Reliability, type Slice } from '../values/chunks.js'
 import type { Position } from '../loss/expiry-marks.js'
 import type { MessageAges } from '../values/message-ages.js'
 import type { PendingFilters, Subscriber } from './pending-filters.js'
-import type { PendingUsers } from './pending-users.js'
+import { pendingFiltersOf, type PendingUsers } from './pending-users.js'
 import { united, type Interval } from '../values/intervals.js'
 
 /** A topic without a policy keeps this share of `--retention-bytes`, whatever other topics publish. */
@@ -78,13 +78,13 @@ export class Rules {
   /** The cursors and leased jobs of each durable filter, computed on demand. */
   readonly #waiting = new Map<string, Waiting>()
   /** The log ranges that users' backlogs may need, for any topic, since their filters are known only at login. */
-  readonly #userBacklogs: readonly Interval[]
+  readonly #onlineBacklogs: readonly Interval[]
   readonly #offlineBacklogs: readonly Interval[]
   /**
    * The log ranges of all users' backlogs, not merged. `#windows` is a sorted cache of the ranges that have an end and
    * contain messages.
    */
-  readonly #ranges: readonly Interval[]
+  readonly #ranges: readonly (readonly Interval[])[]
   #windows: readonly Interval[] | undefined
   /** Caches `expiredUpTo` by age. */
   readonly #expired = new Map<number, Timestamp>()
@@ -99,7 +99,7 @@ export class Rules {
     private readonly needs: RulesNeeds,
     private readonly ages: Pick<MessageAges, 'olderThan'>,
     readonly durable: PendingFilters,
-    users: Pick<PendingUsers, 'before'>,
+    users: Pick<PendingUsers, 'before' | 'offlineBacklogs'>,
     private readonly ends: Pick<PolicyEnds, 'counts' | 'known'>,
     private readonly cutoffOf: (topic: string) => Timestamp,
     private readonly upTo: LogIndex,
@@ -112,21 +112,23 @@ export class Rules {
     // `{}` never equals the previous version, so the consumer groups' filters are always reread. There are few groups,
     // and their leases change with every job.
     const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
-    const [absent, present]: [Interval[], Interval[]] = [[], []]
+    const present: Interval[] = []
     for (const [recipient, stored, row] of users.before(upTo)) {
-      const isAbsent = stored.connections.length === 0
-      for (const range of backlogRanges(row, options.limits.offline))
-        if (range[0] < upTo) (isAbsent ? absent : present).push(range)
+      for (const range of backlogRanges(row, options.limits.offline)) if (range[0] < upTo) present.push(range)
       if (durableStart(row) >= upTo) continue
-      const filters = (): PendingFilter[] =>
-        durableCursors(row).map(([filter, after]) => [filter, after, 'all'])
+      const filters = (): PendingFilter[] => pendingFiltersOf(row)
       subscribers.push({ id: `device ${recipient}`, version: [stored, row.cursor], filters })
     }
-    this.#ranges = absent.concat(present)
-    this.#offlineBacklogs = united(absent)
-    this.#userBacklogs = united([...this.#offlineBacklogs, ...present])
+    const offline = users.offlineBacklogs
+    this.#ranges = [offline.each, present]
+    this.#offlineBacklogs = offline.united
+    this.#onlineBacklogs = united(present)
     durable.update(subscribers)
-    this.#oldestCursor = Math.min(this.#userBacklogs[0]?.[0] ?? Infinity, durable.oldestCursor)
+    this.#oldestCursor = Math.min(
+      this.#offlineBacklogs[0]?.[0] ?? Infinity,
+      this.#onlineBacklogs[0]?.[0] ?? Infinity,
+      durable.oldestCursor,
+    )
   }
 
   /** The filters of the policy and of the durable subscriptions that would keep a message of this topic. */
@@ -198,6 +200,7 @@ export class Rules {
    */
   readonly containsWindow = ([after, upTo]: Interval): boolean => {
     const windows = (this.#windows ??= this.#ranges
+      .flat()
       .filter(
         ([from, to]) =>
           to <= Math.min(this.upTo, this.needs.log.last) && this.needs.log.activitiesBetween(from, to) > 0,
@@ -209,7 +212,7 @@ export class Rules {
   }
 
   get hasAbsentUsers(): boolean {
-    return this.#offlineBacklogs.length > 0
+    return (this.#offlineBacklogs[0]?.[0] ?? Infinity) < this.upTo
   }
 
   /** The messages that an offline MQTT session would get: those above QoS 0 whose TTL is not 0 and has not expired. */
@@ -259,7 +262,7 @@ export class Rules {
     if (isWithinLimit && !this.#isExpiredUnder(policy, topic, span)) return 'all'
     if (policy !== undefined && this.ends.counts(policy, topic, span.timestamp)) return 'all'
     if (!this.#mayBePending(span)) return 'none'
-    if (isWithinShare && overlaps(this.#userBacklogs, span.first, span.index)) return 'all'
+    if (isWithinShare && this.#isInUserBacklog(span)) return 'all'
     const { all, reliable, leased } = this.cursorsOf(topic)
     if (all < span.index && newer.bytes < this.backlogBytes) return 'all'
     const hasLease = leased < span.index && this.leasedIn(topic, span).length > 0
@@ -350,6 +353,10 @@ export class Rules {
     let upTo = this.#expired.get(ageMs)
     if (upTo === undefined) this.#expired.set(ageMs, (upTo = this.ages.olderThan(ageMs)))
     return upTo
+  }
+
+  #isInUserBacklog({ first, index }: Span): boolean {
+    return overlaps(this.#offlineBacklogs, first, index) || overlaps(this.#onlineBacklogs, first, index)
   }
 
   /** Whether any backlog has yet to pass this message, regardless of topic. */

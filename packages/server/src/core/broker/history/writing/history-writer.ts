@@ -70,7 +70,7 @@ export class HistoryWriter implements LogProjection {
 
   constructor(private readonly needs: HistoryWriterNeeds) {
     this.#sessions = new PendingSessions(needs.persistent, this.#durable)
-    this.#users = new PendingUsers(needs.presence, needs.options.limits.offline)
+    this.#users = new PendingUsers(needs.presence, needs.options.limits.offline, this.#durable)
     this.#removals = new Removals(needs, needs.history.policyEnds)
     this.#eviction = new Eviction(needs, this.#removals)
     this.#expiry = new Expiry(needs, this.#removals)
@@ -347,9 +347,11 @@ export class HistoryWriter implements LogProjection {
     return (this.#sessionsUpTo = Math.max(end, Math.min(this.#sessionsUpTo, this.needs.log.last)))
   }
 
-  /** After a start, or when a fleet goes offline, the rules need many sessions to be visited. That takes several turns. */
+  /** After a start, or when a fleet goes offline, the rules need many subscribers visited. That takes several turns. */
   #prepare(upTo: LogIndex): boolean {
-    return this.#sessions.prepare(this.#listedUpTo(this.#endFrom(upTo)), this.needs.turnBudget)
+    const { turnBudget } = this.needs
+    const end = this.#endFrom(upTo)
+    return this.#sessions.prepare(this.#listedUpTo(end), turnBudget) && this.#users.prepare(end, turnBudget)
   }
 
   /** Splits a log range into batches. A batch's slices may mix topics and publishers. */
