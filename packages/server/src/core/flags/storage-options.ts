@@ -65,7 +65,7 @@ export const storageOptions = defineOptions({
   backlogBytes: {
     flag: 'backlog-bytes',
     kind: size,
-    default: 268_435_456,
+    default: 2_147_483_648,
     env: 'JWP_BACKLOG_BYTES',
     group: groups.storage,
     core: 'limits.backlogBytes',
