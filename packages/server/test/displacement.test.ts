@@ -1,10 +1,11 @@
 /** Under a full quota, offline MQTT sessions and devices give way to connected ones, fairly between users. */
 import test from 'ava'
 import * as fc from 'fast-check'
-import { asClientId } from '@jwp/protocol'
+import { asClientId, userOfRecipient } from '@jwp/protocol'
 import type { mqtt } from '@jwp/server/core'
 import { Absences } from '#dist/core/broker/quotas/absences.js'
 import { connectPacket, HistoryCore, mebibyte, range } from './support/history-core.js'
+import type { Line } from './support/server-under-test.js'
 
 const dayMs = 86_400_000
 const password = 'a long password'
@@ -43,11 +44,13 @@ function abandon(s: HistoryCore, username: string, ...clientIds: string[]): void
 
 const named = (prefix: string, from: number, to: number): string[] => range(from, to).map((k) => prefix + k)
 
+const inNumberOrder = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true })
+
 const sessionsOf = (s: HistoryCore, username: string): string[] =>
   s.lone.core
     .mqttSessions({ username })
     .sessions.map(({ clientId }) => clientId)
-    .sort(new Intl.Collator('en', { numeric: true }).compare)
+    .sort(inNumberOrder)
 
 const quotaOf = (s: HistoryCore, name: string): { used: number; limit: number } =>
   s.lone.core.status().quotas!.find((each) => each.name === name)!
@@ -189,6 +192,75 @@ test('delayed wills, which outlast displaced sessions, cannot grow beyond the qu
   for (const clientId of named('a', 0, 100)) connectAs(s, 'ann', clientId, { will }).close()
   const { used, limit } = quotaOf(s, 'mqtt-session-memory')
   t.true(used <= limit, `${used} of ${limit}`)
+})
+
+/** Leaves these devices offline, each with a durable subscription to its name. */
+function abandonDevices(s: HistoryCore, username: string, ...devices: string[]): void {
+  for (const device of devices) {
+    const say = s.logIn(username, { device })
+    say({ command: 'SUBSCRIBE', filters: [device], durable: true })
+    say({ command: 'LOGOUT' })
+    s.lone.pass(10)
+  }
+}
+
+function logInDevice(s: HistoryCore, username: string, device: string): Line {
+  s.logIn(username, { device })
+  return s.lone.linesOfLast()[0]!
+}
+
+const devicesOf = (s: HistoryCore, username: string): string[] =>
+  [...s.lone.core.inspect().presence().users]
+    .filter(([recipient]) => userOfRecipient(recipient) === username)
+    .map(([recipient]) => recipient.slice(username.length + 1))
+    .sort(inNumberOrder)
+
+test("a user's 17th device replaces its longest absent one, which is told of its loss when it returns", (t) => {
+  const first = new HistoryCore()
+  abandonDevices(first, 'ann', ...named('d', 0, 16), 'd0')
+  first.publish('d1', 5)
+  const s = first.restarted()
+  t.like(logInDevice(s, 'ann', 'new'), { command: 'LOGIN_SUCCESS' })
+  t.deepEqual(devicesOf(s, 'ann'), ['d0', ...named('d', 2, 16), 'new'])
+  s.lone.pass(1_000)
+  t.deepEqual(s.losses, { 'pending quota': 5 })
+  t.like(logInDevice(s, 'ann', 'd1'), { command: 'LOGIN_SUCCESS', missed: 5, durable: undefined })
+})
+
+test('a device that is online is never replaced', (t) => {
+  const s = new HistoryCore()
+  for (const device of named('d', 0, 16)) s.logIn('ann', { device })
+  t.like(logInDevice(s, 'ann', 'new'), { command: 'LOGIN_FAILED', code: 'no-room' })
+  t.deepEqual(devicesOf(s, 'ann'), named('d', 0, 16))
+})
+
+test('under a full quota, new devices and their subscriptions displace the longest absent devices', (t) => {
+  const s = new HistoryCore({ quotaMemoryBytes: mebibyte })
+  const users = named('user', 10, 70)
+  for (const user of users) abandonDevices(s, user, 'phone')
+  const left = (): string[] => users.filter((user) => devicesOf(s, user).length > 0)
+  const count = left().length
+  t.true(count > 30 && count < 50, String(count))
+  t.deepEqual(left(), users.slice(-count))
+  const filters = named('topic', 0, 8)
+  t.like(s.logIn('ann')({ command: 'SUBSCRIBE', filters, durable: true }).at(-1), { filters })
+  t.deepEqual(left(), users.slice(-left().length))
+  t.true(count - left().length <= 3)
+  const { used, limit } = quotaOf(s, 'devices')
+  t.true(used <= limit && used > limit - 2_000, `${used} of ${limit}`)
+  t.like(quotaOf(s, 'devices'), { refusals: 0 })
+})
+
+test("a flood of durable subscriptions displaces no lighter user's device", (t) => {
+  const s = new HistoryCore({ quotaMemoryBytes: mebibyte })
+  abandonDevices(s, 'ann', 'phone', 'laptop')
+  for (const device of named('m', 0, 12)) {
+    const say = s.logIn('mallory', { device })
+    const filters = named('topic', 0, 50)
+    t.like(say({ command: 'SUBSCRIBE', filters, durable: true }).at(-1), { filters })
+    say({ command: 'LOGOUT' })
+  }
+  t.deepEqual([devicesOf(s, 'ann'), devicesOf(s, 'mallory')], [['laptop', 'phone'], named('m', 9, 12)])
 })
 
 test('the index of absences always gives the longest, of each user and of all', async (t) => {

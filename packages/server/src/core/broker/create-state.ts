@@ -94,7 +94,7 @@ export function createState(
   const history = createHistory({ ...common, ...tables, historyDisk })
   const storedState = { ...common, ...tables, ...history }
   const sessionState = { ...storedState, ...createSessions(storedState, later) }
-  return { ...sessionState, ...createSubscriberState(sessionState) }
+  return { ...sessionState, ...createSubscriberState(sessionState, later) }
 }
 
 /** The projections that every server derives from the log. */
@@ -206,11 +206,14 @@ function createSessions(stored: StoredState, later: LaterComponents) {
 }
 
 /** What each subscriber may read, and how far it has read. */
-function createSubscriberState(state: SessionState) {
+function createSubscriberState(state: SessionState, later: LaterComponents) {
   const ownRules = new OwnRules(state)
   const clientWindows = new ClientWindows()
   const streams = new Streams({ time: state.time, clientWindows })
-  const durableSubscriptions = new DurableSubscriptions(state)
+  const durableSubscriptions = new DurableSubscriptions({
+    ...state,
+    makeRoom: (...request) => later.absentDevices().giveWay(...request),
+  })
   const durableCursors = new DurableCursors(state)
   const tracker = new PresenceTracker({ ...state, durableCursors, streams })
   const readingRights = new ReadingRights({ ...state, ownRules })

@@ -1,11 +1,21 @@
 /**
  * Expires offline devices, since each costs a row on every server and holds back log retention. The root logs those
- * that have been offline longer than the retention, so all servers remove them at the same index.
+ * that have been offline longer than the retention, so all servers remove them at the same index. Any server
+ * removes them earlier if a connected device needs their room.
  */
-import { maxConnectionsPerEntry, unixMsOfTimestamp, type GoneBody, type Timestamp } from '@jwp/protocol'
-import type { BacklogEnds } from '../common/loss-ledger.js'
+import {
+  maxConnectionsPerEntry,
+  unixMsOfTimestamp,
+  userOfRecipient,
+  type GoneBody,
+  type Timestamp,
+} from '@jwp/protocol'
+import type { BacklogEnds, LossCause } from '../common/loss-ledger.js'
 import type { CommonParts } from '../common/parts.js'
-import { durableCursors, type DeviceRows } from './rows.js'
+import { Absences } from '../quotas/absences.js'
+import { Displacement } from '../quotas/displacement.js'
+import type { MakeRoom } from '../quotas/quota.js'
+import { deviceBytes, durableCursors, type DeviceRows } from './rows.js'
 import { levelFive } from '../common/level-five.js'
 
 export interface AbsentDevicesNeeds extends CommonParts {
@@ -31,8 +41,15 @@ export class AbsentDevices {
   readonly #away = new Map<string, Absence>()
   /** When to stop waiting for the pending log entry that expires devices. */
   #busyUntilMs = 0
+  /** The offline devices that are not being displaced already. */
+  readonly #absences = new Absences()
+  readonly #displacement: Displacement
+  /** The new devices for which another is being removed, and when to stop waiting for that. */
+  readonly #replacing = new Map<string, number>()
 
-  constructor(private readonly needs: AbsentDevicesNeeds) {}
+  constructor(private readonly needs: AbsentDevicesNeeds) {
+    this.#displacement = new Displacement(needs)
+  }
 
   /** Sets `atMs` for the rows from disk, which were loaded before the monotonic clock was available. */
   start(): void {
@@ -46,7 +63,44 @@ export class AbsentDevices {
   now(device: string, since: Timestamp | undefined): void {
     if (since !== undefined && this.#away.get(device)?.since === since) return
     this.#away.delete(device)
-    if (since !== undefined) this.#away.set(device, { since, atMs: this.needs.time.nowMs })
+    const user = userOfRecipient(device)
+    if (since === undefined) return this.#absences.delete(device, user)
+    this.#away.set(device, { since, atMs: this.needs.time.nowMs })
+    this.#absences.set({ key: device, user, since })
+  }
+
+  /** Removes offline devices when the quota of devices is full. */
+  readonly giveWay: MakeRoom = (quota, user, amount) => {
+    const sizeOf = (device: string): number => deviceBytes(device, this.needs.presence.row(device))
+    const chosen = this.#displacement.choose({ quota, user, amount }, { absences: this.#absences, sizeOf })
+    if (chosen.length === 0) return false
+    for (const absence of chosen) quota.release(absence.key, absence.user, sizeOf(absence.key))
+    const devices = chosen.map(({ key, since }) => [key, since] as const)
+    this.#forget(devices, 'quota', () => {
+      for (const { key } of chosen) quota.usage.settle(key)
+    })
+    return true
+  }
+
+  /** Whether the user has a device that could give way. */
+  hasAny(user: string): boolean {
+    return this.#absences.longestOf(user) !== undefined
+  }
+
+  /**
+   * Removes a user's longest absent device, for a new one beyond the limit per user.
+   * @returns false if all are online
+   */
+  replaceWith(device: string): boolean {
+    const { time, options } = this.needs
+    // A login that is repeated while the log is slow must not remove one device after another.
+    if (time.nowMs < (this.#replacing.get(device) ?? 0)) return true
+    const longest = this.#absences.longestOf(userOfRecipient(device))
+    if (longest === undefined) return false
+    this.#absences.delete(longest.key, longest.user)
+    this.#replacing.set(device, time.nowMs + options.timing.decideWithinMs)
+    this.#forget([[longest.key, longest.since]], 'quota', () => this.#replacing.delete(device))
+    return true
   }
 
   /**
@@ -54,9 +108,14 @@ export class AbsentDevices {
    * new entries.
    */
   tick(): void {
-    if (!this.needs.role.isRoot || this.needs.time.nowMs < this.#busyUntilMs) return
+    const { role, time, options } = this.needs
+    if (!role.isRoot || time.nowMs < this.#busyUntilMs) return
     const devices = this.#awayForTooLong()
-    if (devices.length > 0) this.#forget(devices)
+    if (devices.length === 0) return
+    this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
+    this.#forget(devices, 'backlog-age', () => {
+      this.#busyUntilMs = 0
+    })
   }
 
   #awayForTooLong(): (readonly [string, Timestamp])[] {
@@ -80,20 +139,17 @@ export class AbsentDevices {
     return devices
   }
 
-  #forget(devices: NonNullable<GoneBody['devices']>): void {
-    const { self, time, options, ownEntries, presence, droppedBacklogs } = this.needs
+  #forget(devices: NonNullable<GoneBody['devices']>, cause: LossCause, whenApplied: () => void): void {
+    const { self, ownEntries, presence, droppedBacklogs } = this.needs
     for (const [device] of devices) {
       const row = presence.row(device)
       if (row?.durable === undefined) continue
-      droppedBacklogs.expire(durableCursors(row))
+      droppedBacklogs.expire(durableCursors(row), cause)
       // Recording an expired device in `ForgottenDevices` needs feature level 5. If the level cannot be raised, no
       // record is kept.
       this.needs.levelGate.open(levelFive)
     }
-    this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
     const body: GoneBody = { server: self.publisher, connections: [], devices }
-    ownEntries.publishJson('gone', body, () => {
-      this.#busyUntilMs = 0
-    })
+    ownEntries.publishJson('gone', body, whenApplied)
   }
 }

@@ -12,6 +12,7 @@ import {
   type LogIndex,
 } from '@jwp/protocol'
 import { heapCosts } from '../quotas/heap-costs.js'
+import type { MakeRoom } from '../quotas/quota.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
 import { deviceOf, deviceRowOf, type DeviceRows } from './rows.js'
@@ -19,6 +20,8 @@ import type { SessionParts } from '../sessions/parts.js'
 
 export interface DurableSubscriptionsNeeds extends SessionParts {
   readonly presence: DeviceRows
+  /** Removes offline devices. */
+  readonly makeRoom: MakeRoom
 }
 
 /** Changes in flight per client; reading from it pauses at this limit. */
@@ -43,10 +46,16 @@ export class DurableSubscriptions implements SessionListener {
       : undefined
   }
 
-  /** Why these filters do not fit the user's quota. */
+  /** Why these filters do not fit the user's quota, even if offline devices give way. */
   whyOverQuota(client: ClientState, filters: readonly string[]): string | undefined {
     if (this.whyNot(client) !== undefined) return undefined
-    return this.needs.quotas.devices.whyNot(client.member!.username, this.#bytesOfNew(client, filters))
+    const { quotas, makeRoom } = this.needs
+    return quotas.devices.whyNot(
+      client.member!.username,
+      this.#bytesOfNew(client, filters),
+      undefined,
+      makeRoom,
+    )
   }
 
   /** The client's durable filters, as of the applied log. */

@@ -13,6 +13,7 @@ import {
   type LogPosition,
 } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
+import { heapCosts } from '../quotas/heap-costs.js'
 
 /** The presence table, which stores the durable subscriptions. */
 export interface DeviceRows {
@@ -29,6 +30,15 @@ export const deviceNameOf = (recipient: string): string | undefined =>
 export function deviceRowOf(presence: DeviceRows, client: ClientState): PresenceRow | undefined {
   const device = deviceOf(client)
   return device === undefined ? undefined : presence.row(device)
+}
+
+/** The heap that a device and its durable subscriptions take. */
+export function deviceBytes(recipient: string, row: PresenceRow | undefined): number {
+  if (row === undefined || !isDevice(recipient)) return 0
+  return (row.durable ?? []).reduce(
+    (sum, [filter]) => sum + heapCosts.durableFilter(filter),
+    heapCosts.device(recipient),
+  )
 }
 
 /** Maps a position to the last index that this log shares with it. */

@@ -13,6 +13,7 @@ import { LoginGuard } from './login-guard.js'
 import { LoginQueue } from './login-queue.js'
 import { LoginRenewal } from './login-renewal.js'
 import { NumberedSessions, type NumberedSessionsNeeds } from './numbered-sessions.js'
+import type { LoginParts } from './parts.js'
 import { Registration } from './registration.js'
 import { SecretChange } from './secret-change.js'
 import { SessionAdmission } from './session-admission.js'
@@ -24,7 +25,8 @@ export type Logins = Parameters<typeof createLogins>[0] & ReturnType<typeof crea
 
 export function createLogins(
   needs: NumberedSessionsNeeds &
-    AbsentSessionsNeeds & {
+    AbsentSessionsNeeds &
+    Pick<LoginParts, 'absentDevices'> & {
       readonly outbox: Effects<JobEffect>
       readonly presenceRights: PresenceRights
     },

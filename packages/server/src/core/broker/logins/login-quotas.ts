@@ -1,19 +1,45 @@
 /** Decides whether a login fits its user's quotas. */
-import { recipientOf, refusal, unavailable, type Refusal } from '@jwp/protocol'
+import { maxDevicesPerUser, recipientOf, refusal, unavailable, type Refusal } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
+import type { LoginParts } from './parts.js'
 
-/** Why this device cannot be added; undefined: it can, or it exists. */
-export function whyDeviceOverQuota(
-  { quotas, presence }: TableParts,
+/**
+ * Makes room for a new device, by removing offline ones if need be.
+ * @returns why it cannot be added; undefined: it can, or it exists
+ */
+export function makeRoomForDevice(
+  { quotas, presence, absentDevices }: LoginParts,
   { username, device }: Member,
 ): Refusal | undefined {
   const recipient = recipientOf(username, device)
   if (device === undefined || presence.row(recipient) !== undefined) return undefined
-  const whyNot = quotas.devices.whyNot(username, heapCosts.device(recipient))
+  // A device that takes the place of another needs no further quota.
+  if (!presence.hasRoomFor(recipient))
+    return absentDevices.replaceWith(recipient) ? undefined : tooManyDevices(username)
+  const whyNot = quotas.devices.whyNot(
+    username,
+    heapCosts.device(recipient),
+    undefined,
+    absentDevices.giveWay,
+  )
   return whyNot === undefined ? undefined : refusal('no-room', whyNot)
 }
+
+/** The refusal for a logged login, if a concurrent one has taken the user's last device slot. */
+export function whyDeviceSlotLost(
+  { presence, absentDevices }: LoginParts,
+  { username, device }: Member,
+): Refusal | undefined {
+  if (presence.hasRoomFor(recipientOf(username, device))) return undefined
+  return absentDevices.hasAny(username)
+    ? unavailable('another device has logged in at the same time, try again')
+    : tooManyDevices(username)
+}
+
+const tooManyDevices = (username: string): Refusal =>
+  refusal('no-room', `${username} has ${maxDevicesPerUser} devices already: all of them are online`)
 
 /**
  * Counts the connection against its user if it fits, with the filters that it begins with.

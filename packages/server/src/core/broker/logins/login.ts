@@ -6,7 +6,6 @@ import {
   anonymous,
   clientProtocolVersions,
   isLoopbackHost,
-  maxDevicesPerUser,
   noVersionInCommon,
   recipientOf,
   restoredApart,
@@ -21,7 +20,7 @@ import { InvalidCommand } from '../common/invalid-command.js'
 import type { Decision } from '../sessions/decisions.js'
 import { queueLimitEntries } from '../publishing/backpressure.js'
 import type { Backlog, DeliveryStart } from '../durable/backlog.js'
-import { claimConnectionQuota, whyDeviceOverQuota } from './login-quotas.js'
+import { claimConnectionQuota, makeRoomForDevice, whyDeviceSlotLost } from './login-quotas.js'
 import { externalAccountId } from '../accounts/external-user.js'
 import type { Authentication } from './authentication.js'
 import { memberByCertificate } from './certificate-login.js'
@@ -260,8 +259,7 @@ class LoginAttempt {
     const { resume, device, clientId } = this.#request
     const member = { ...owner, ...(device !== '' && { device }), ...(clientId !== '' && { clientId }) }
     this.#move('placing')
-    if (!this.#checkDeviceLimit(member)) return
-    const overQuota = whyDeviceOverQuota(this.needs, member)
+    const overQuota = makeRoomForDevice(this.needs, member)
     if (overQuota !== undefined) return this.#refuse(overQuota)
     capacity.ask({
       client: this.client,
@@ -332,8 +330,8 @@ class LoginAttempt {
   #announced(member: Member, backlog: Backlog): void {
     const { directory, provisional, registration, welcome, memberRights } = this.needs
     const { username, verifier } = member
-    // A concurrent login elsewhere may have taken the user's last device slot.
-    if (!this.#checkDeviceLimit(member)) return
+    const slotLost = whyDeviceSlotLost(this.needs, member)
+    if (slotLost !== undefined) return this.#refuse(slotLost)
     // If the user was admitted on another server's answer and the registration is still not in the log, the servers
     // that had it died. Publish it again.
     const cached = provisional.find(username)
@@ -341,14 +339,6 @@ class LoginAttempt {
     if (isProvisional && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
       registration.republish(cached)
     this.#enter(member, welcome.startOfUser(this.#request, backlog))
-  }
-
-  /** Rejects the login if it exceeds the device limit. */
-  #checkDeviceLimit({ username, device }: Member): boolean {
-    if (this.needs.presence.hasRoomFor(recipientOf(username, device))) return true
-    const info = `${username} has ${maxDevicesPerUser} devices already: reuse a device name, or wait until one expires`
-    this.#refuse(refusal('no-room', info))
-    return false
   }
 
   #catchUp(member: Member, isNamed: boolean): void {

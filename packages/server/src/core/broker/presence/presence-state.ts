@@ -14,7 +14,7 @@ import {
   type LogPosition,
 } from '@jwp/protocol'
 import type { TableChanges } from '../../base/table-changes.js'
-import { heapCosts } from '../quotas/heap-costs.js'
+import { deviceBytes } from '../durable/rows.js'
 import { Usage } from '../quotas/usage.js'
 import { firstWhere } from '../common/first-where.js'
 import { UndoMap } from '../common/undo-map.js'
@@ -252,14 +252,6 @@ export class PresenceState {
 }
 
 const onlineCountOf = (row: PresenceRow | undefined): number => Number(row !== undefined && isOnline(row))
-
-function deviceBytes(recipient: string, row: PresenceRow | undefined): number {
-  if (row === undefined || !isDevice(recipient)) return 0
-  return (row.durable ?? []).reduce(
-    (sum, [filter]) => sum + heapCosts.durableFilter(filter),
-    heapCosts.device(recipient),
-  )
-}
 
 const copiedBytesOf = (row: PresenceRow | undefined): number =>
   row === undefined
