@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { connect as connectLibrary } from '@jwp/client'
+import { connect as connectLibrary, payloadOf, type Broadcast } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connect, type IClientOptions } from 'mqtt'
@@ -34,54 +34,51 @@ async function retainedAt(t: ExecutionContext, server: JwpProcess, topic: string
   return take(1)
 }
 
-test.serial(
-  'by default, any packet of 2 MiB is delivered, and the library reports a gap for it',
-  async (t) => {
-    const cluster = new RealCluster(t)
-    const a = await cluster.startServer('a')
-    const b = await cluster.startServer('b', 'a')
-    const [publisher, subscriber] = [await open(t, a), await open(t, b)]
-    await subscriber.mqtt.subscribeAsync('big', { qos: 2 })
-    const read = async () => {
-      const library = await connectLibrary({ servers: [`localhost:${b.port}`], broadcasts: false })
-      t.teardown(() => library.close({ now: true }))
-      const missed: number[] = []
-      library.on('gap', (gap) => missed.push(gap.missed))
-      const subscription = library.subscribe('#')
-      await subscription.ready
-      return {
-        missed,
-        next: async () => (await subscription[Symbol.asyncIterator]().next()).value as unknown,
-      }
+test.serial('by default, any packet of 2 MiB is delivered, to the library too', async (t) => {
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a')
+  const [publisher, subscriber] = [await open(t, a), await open(t, b)]
+  await subscriber.mqtt.subscribeAsync('big', { qos: 2 })
+  const read = async () => {
+    const library = await connectLibrary({ servers: [`localhost:${b.port}`], broadcasts: false })
+    t.teardown(() => library.close({ now: true }))
+    const missed: number[] = []
+    library.on('gap', (gap) => missed.push(gap.missed))
+    const subscription = library.subscribe('#')
+    await subscription.ready
+    return {
+      missed,
+      next: async () => (await subscription[Symbol.asyncIterator]().next()).value as Broadcast,
     }
-    const live = await read()
-    const payloads = [
-      randomBytes(1_900_000),
-      Buffer.alloc(2_000_000),
-      Buffer.alloc(2_000_000, '"'),
-      filling(2 * mebibyte),
-    ]
-    for (const payload of payloads)
-      await publisher.mqtt.publishAsync('big', payload, { qos: 1, retain: true })
-    t.deepEqual(await subscriber.take(4), payloads.map(digestOf))
-    const response = await fetch(`http://127.0.0.1:${b.port}/retained?topic=big`)
-    t.is(digestOf(new Uint8Array(await response.arrayBuffer())), digestOf(payloads[3]!))
+  }
+  const live = await read()
+  const payloads = [
+    randomBytes(1_900_000),
+    Buffer.alloc(2_000_000),
+    Buffer.alloc(2_000_000, '"'),
+    filling(2 * mebibyte),
+  ]
+  for (const payload of payloads) await publisher.mqtt.publishAsync('big', payload, { qos: 1, retain: true })
+  t.deepEqual(await subscriber.take(4), payloads.map(digestOf))
+  const response = await fetch(`http://127.0.0.1:${b.port}/retained?topic=big`)
+  t.is(digestOf(new Uint8Array(await response.arrayBuffer())), digestOf(payloads[3]!))
 
-    const late = await read()
-    await publisher.mqtt.publishAsync('end', 'small', { qos: 1 })
-    for (const { next } of [live, late]) t.like(await next(), { topic: 'end' })
-    await eventually('the gaps are reported', () => live.missed.length >= 4 && late.missed.length >= 1)
-    t.deepEqual([live.missed, late.missed], [[1, 1, 1, 1], [1]])
+  const late = await read()
+  await publisher.mqtt.publishAsync('end', 'small', { qos: 1 })
+  for (const payload of payloads) t.is(digestOf(payloadOf(await live.next())), digestOf(payload))
+  t.is(digestOf(payloadOf(await late.next())), digestOf(payloads[3]!))
+  for (const { next } of [live, late]) t.like(await next(), { topic: 'end' })
+  t.deepEqual([live.missed, late.missed], [[], []])
 
-    for (const version of [4, 5] as const) {
-      const client = new RawMqtt(t, a.port, version)
-      await client.connect()
-      client.send(client.publishPacket('big', filling(2 * mebibyte + 2), { qos: 1 }))
-      t.is(await client.closed(), version === 5 ? 0x95 : undefined)
-      t.false(client.packets.some(({ cmd }) => cmd === 'puback'))
-    }
-  },
-)
+  for (const version of [4, 5] as const) {
+    const client = new RawMqtt(t, a.port, version)
+    await client.connect()
+    client.send(client.publishPacket('big', filling(2 * mebibyte + 2), { qos: 1 }))
+    t.is(await client.closed(), version === 5 ? 0x95 : undefined)
+    t.false(client.packets.some(({ cmd }) => cmd === 'puback'))
+  }
+})
 
 test.serial(
   'packets of 16 MiB survive a failover, the history, a snapshot, a restart and a backup',

@@ -5,7 +5,7 @@ import { until } from '@jwp/transport'
 import { broadcastLine } from './support/core-bench.js'
 import { answerNormally, ScriptedServer } from './support/scripted-server.js'
 
-test('an over-long line of 4.4 MB is reported as one gap, and later messages still arrive', async (t) => {
+test('an over-long line of 24 MB is reported as one gap, and later messages still arrive', async (t) => {
   const server = await ScriptedServer.start(answerNormally)
   const connection = await connect({ servers: [server.address] })
   const got: unknown[] = []
@@ -15,7 +15,7 @@ test('an over-long line of 4.4 MB is reported as one gap, and later messages sti
   connection.on('gap', (gap) => gaps.push(gap))
   connection.on('disconnected', (_server, info) => losses.push(info))
   const [line] = server.connections
-  const long = { a: Array<number>(160_000).fill(1e20), quoted: ',"epoch":"9.z#1","index":77,"n":3}' }
+  const long = { a: Array<number>(1_100_000).fill(1e20), quoted: ',"epoch":"9.z#1","index":77,"n":3}' }
   const other = (index: number) => broadcastLine({ index, publisher: 'other', n: index })
   line!.writeCommand({ ...other(1), activity: { text: 'before' } })
   line!.writeCommand({ ...other(2), activity: long })

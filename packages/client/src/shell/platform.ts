@@ -12,11 +12,15 @@ import {
   type DialTls,
 } from '@jwp/lines'
 import { briefLookupWaitMs, hostNames } from '@jwp/lines/internal'
-import { maxFinishedLineBytes, maxPlaceBytes } from '@jwp/protocol'
+import { maxPlaceBytes } from '@jwp/protocol'
+import { maxStoredBytes } from '@jwp/protocol/internal'
 import { dialWebSocket } from './dial-web-socket.js'
 import type { DialOutcome, DialPlan, ServerConnection } from './server-connection.js'
 
 export { EventEmitter } from 'node:events'
+
+/** The longest line that a server delivers: the largest stored message, and its log position. */
+const maxLineBytes = maxStoredBytes + maxPlaceBytes
 
 /** Whether the program runs in a browser, and so perhaps on a phone. */
 export const isPage: boolean = false
@@ -134,6 +138,6 @@ function dial({ hostname, port, url, tls }: DialPlan<DialTls>, outcome: DialOutc
         outcome.onFailure(info)
       },
     },
-    { maxLineBytes: maxFinishedLineBytes, passesLongLines: true },
+    { maxLineBytes, passesLongLines: true },
   )
 }
