@@ -187,7 +187,7 @@ for (const [had, moved] of [
 ] as const)
   test(`load balancing redirects ${moved} of a server's three clients if the target server reports that it already has ${had}`, (t) => {
     const server = caughtUp()
-    for (let i = 1; i <= 3; i++) server.join(i)
+    for (let i = 1; i <= 3; i++) server.join(i, { features: ['resume'] })
     server.stay(2_000)
     const dial = server.receiveLoads(idle, 3).find(isDial)
     if (dial?.type !== 'dial') return t.fail('nobody was asked')

@@ -10,9 +10,16 @@ export function whyNotEven(world: World): string | undefined {
   const loads = world
     .alive()
     .filter(({ core }) => !core.drainProgress.isOn)
-    .map((server) => ({ name: server.host, clients: server.core.status().clients }))
-  if (loads.length === 0) return undefined
-  const most = loads.reduce((a, b) => (b.clients > a.clients ? b : a))
+    .map((server) => ({
+      name: server.host,
+      clients: server.core.status().clients,
+      hosts: server.clientHosts,
+    }))
+  // A server that has only plain clients may have none that it can move.
+  const plain = world.plan.clients.filter(({ program }) => program === 'plain').map(({ name }) => name)
+  const movable = loads.filter(({ hosts }) => hosts.some((host) => !plain.includes(host)))
+  if (movable.length === 0) return undefined
+  const most = movable.reduce((a, b) => (b.clients > a.clients ? b : a))
   const least = loads.reduce((a, b) => (b.clients < a.clients ? b : a))
   if (most.clients - least.clients <= maxLoadDifference) return undefined
   return `${most.name} has ${most.clients} clients, ${least.name} ${least.clients}`

@@ -1,6 +1,7 @@
 /**
  * Checks redirects: no client is sent to a server that has been dead for a while, no client with a session is bounced
- * between servers, and once loads are even, a client is redirected only because one has arrived or left. For a graceful
+ * between servers, and once loads are even, a client is redirected only because one has arrived or left. An anonymous
+ * plain client, which cannot resume, is redirected only at its login. For a graceful
  * shutdown, the only check is that the target has not been dead or shutting down for a while.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
@@ -24,6 +25,8 @@ const maxRedirects = 3
 /** Two more redirects are allowed while servers are crashing or restarting. */
 const maxRedirectsDuringCrashes = 5
 const redirectWindowMs = 1_000
+/** A redirect at login waits for the answers of up to three other servers. */
+const atLoginWithinMs = 3 * simulatedTiming.attachTimeoutMs
 
 export class Redirects extends Checker implements Observer {
   /** When the last server at this endpoint ended. */
@@ -31,6 +34,7 @@ export class Redirects extends Checker implements Observer {
   /** When the server at each endpoint began to shut down. */
   readonly #leavingMs = new Map<string, number>()
   readonly #redirectedMs = new Map<string, number[]>()
+  readonly #loggedInMs = new Map<string, number>()
   #isCalm = false
   /**
    * Clients that have logged in on their own since the load became balanced, and so may be redirected once. `#sent` has
@@ -66,6 +70,8 @@ export class Redirects extends Checker implements Observer {
     // Even after the load is balanced, an earlier fault may break a connection. The client's new login can leave one
     // server with two clients more than another, so allow it one redirect.
     if (this.#isCalm && command.command === 'LOGIN_SUCCESS' && !this.#sent.delete(name)) this.#came.add(name)
+    if (command.command === 'LOGIN_SUCCESS')
+      this.#loggedInMs.set(`${server.id} ${client}`, this.world.elapsedMs)
     if (command.command !== 'REDIRECT') return
     if (server.isAskedToLeave) return this.#judgeLeaver(server, name, command)
     const target = `${command.hostname}:${command.port}`
@@ -81,6 +87,11 @@ export class Redirects extends Checker implements Observer {
     const limitMs = server.core.drainProgress.isOn ? simulatedTiming.attachTimeoutMs : noticedWithinMs
     if (this.world.serverAt(target) === undefined && !(deadForMs <= limitMs))
       this.#complain(`${server.id} sends ${name} to ${target}, dead for ${Math.round(deadForMs)} ms`)
+    const stayedMs = nowMs - (this.#loggedInMs.get(`${server.id} ${client}`) ?? nowMs)
+    if (stayedMs > atLoginWithinMs && !server.core.drainProgress.isOn && this.#isAnonymousAndPlain(name))
+      this.#complain(
+        `${server.id} moves ${name}, which cannot resume, ${Math.round(stayedMs)} ms after its login`,
+      )
     if (!this.#resumesSession(name)) return
     const told = [...(this.#redirectedMs.get(name) ?? []), nowMs].filter(
       (ms) => nowMs - ms < redirectWindowMs,
@@ -120,6 +131,11 @@ export class Redirects extends Checker implements Observer {
   #resumesSession(name: string): boolean {
     const program = this.world.plan.clients.find((client) => client.name === name)?.program
     return program === 'library' || program === 'independent'
+  }
+
+  #isAnonymousAndPlain(name: string): boolean {
+    const client = this.world.plan.clients.find((each) => each.name === name)
+    return client?.program === 'plain' && client.username === undefined
   }
 
   #hasRecentCrash(nowMs: number): boolean {

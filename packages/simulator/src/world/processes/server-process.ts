@@ -212,6 +212,11 @@ export class ServerProcess implements Listener {
     return this.#clients.open.get(client)?.connection.diallerHost ?? '?'
   }
 
+  /** The hosts of the connected clients. */
+  get clientHosts(): string[] {
+    return [...this.#clients.open.keys()].map((client) => this.peerOfClient(client))
+  }
+
   /** The name in that client's last LOGIN or REGISTER. */
   usernameOf(client: ClientId): string {
     return this.#clients.usernameOf(client)

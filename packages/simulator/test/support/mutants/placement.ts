@@ -17,6 +17,14 @@ export const placementMutants: readonly Mutant[] = [
     in: 'a-stale-load-announcement-shows-a-server-as-idle.json',
   },
   {
+    title: 'load balancing moves a client that cannot resume',
+    file: 'server/dist/core/broker/placement/balance.js',
+    from: '!this.needs.movable.canResume(client)',
+    to: 'false',
+    in: 'a-server-joins-beside-plain-clients.json',
+    breaks: 'balance does no harm',
+  },
+  {
     title: 'a redirected client with a session is redirected again if its reserved slot was taken',
     file: 'server/dist/core/broker/placement/balance.js',
     from: 'isResuming && this.#expected.mayArrive',

@@ -1,11 +1,11 @@
 /**
  * Load balancing. A new client is redirected if another server has at least two fewer. When servers join or leave,
- * connected clients are moved until loads differ by at most two.
+ * connected clients that can resume are moved until loads differ by at most two.
  *
  * The target is asked first and takes at most half the difference, so every move reduces the imbalance: there are no
  * loops or herds. A client that was redirected here is not redirected again at login.
  */
-import { anonymous, type LinkId, type ServerMessage, type ServerMessageOf } from '@jwp/protocol'
+import type { LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { LinkOwner, PeerLink } from '../../replication/services.js'
 import { ExpectedClients } from './expected-clients.js'
@@ -20,7 +20,7 @@ import type { SessionParts } from '../sessions/parts.js'
 export interface BalanceNeeds extends SessionParts {
   readonly loads: Pick<Loads, 'averageClients' | 'isReady' | 'known' | 'own' | 'version'>
   readonly capacity: Pick<Capacity, 'count' | 'limit'>
-  readonly movable: Pick<Movable, 'canMove'>
+  readonly movable: Pick<Movable, 'canMove' | 'canResume'>
 }
 
 /** Minimum load difference for redirecting a new client. */
@@ -258,18 +258,14 @@ export class Balance implements LinkOwner {
       this.needs.outbox.report({ event: 'clients-moved', to: to.name, count: moved.length })
   }
 
-  /**
-   * The clients that can be redirected, least affected first: those that resume from a log position and miss nothing,
-   * then other named users, then anonymous clients, which may miss messages.
-   */
+  /** The clients that miss nothing if they are redirected. Those that resume from a log position come first. */
   #movableClients(): ClientState[] {
     const { sessions, time } = this.needs
-    const ranks: ClientState[][] = [[], [], []]
+    const ranks: ClientState[][] = [[], []]
     for (const client of sessions.all()) {
-      if (!followsRedirects(client)) continue
+      if (!followsRedirects(client) || !this.needs.movable.canResume(client)) continue
       if (time.nowMs - client.openedMs < minStayMs || !this.needs.movable.canMove(client)) continue
-      const rank = client.features.confirmsDelivery ? 0 : client.member?.username === anonymous ? 2 : 1
-      ranks[rank]!.push(client)
+      ranks[client.features.confirmsDelivery ? 0 : 1]!.push(client)
     }
     return ranks.flat()
   }

@@ -38,7 +38,8 @@ export function createPlacement(
   const needs = { ...base, serverList, loads, capacity }
   const movable = new Movable(needs)
   const canMove = (client: ClientState): boolean => !staysForBalance(client) && movable.canMove(client)
-  const balance = new Balance({ ...needs, movable: { canMove } })
+  const canResume = (client: ClientState): boolean => movable.canResume(client)
+  const balance = new Balance({ ...needs, movable: { canMove, canResume } })
   const startPermits = new StartPermits(needs)
   const provisioning = new Provisioning({ ...needs, startPermits })
   const drainTargets = new DrainTargets(needs)

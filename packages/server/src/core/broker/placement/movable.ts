@@ -1,8 +1,12 @@
 /** Decides which clients can be redirected without missing a message or an answer. */
+import { anonymous } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 
-type MovableNeeds = Pick<DeliveryParts, 'commit' | 'decisions' | 'readFlow' | 'sessions' | 'streams'>
+type MovableNeeds = Pick<
+  DeliveryParts,
+  'commit' | 'decisions' | 'options' | 'presence' | 'readFlow' | 'sessions' | 'streams'
+>
 
 export class Movable {
   constructor(private readonly needs: MovableNeeds) {}
@@ -19,6 +23,21 @@ export class Movable {
       !decisions.hasWaitingLines(client) &&
       !streams.isBlocked(client.id) &&
       (client.features.confirmsDelivery || (streams.position(client.id) ?? 0) >= commit.applied)
+    )
+  }
+
+  /**
+   * The next server can deliver what is published while the client moves: from its log position or, for a plain client,
+   * from its user's backlog. That has only broadcasts, and any other connection of the user would use it up.
+   */
+  canResume({ features, member }: ClientState): boolean {
+    const { options, presence } = this.needs
+    if (features.confirmsDelivery) return true
+    if (member === undefined || member.username === anonymous) return false
+    return (
+      options.limits.offline !== 'none' &&
+      !features.usesTopics &&
+      presence.row(member.username)?.connections.length === 1
     )
   }
 
