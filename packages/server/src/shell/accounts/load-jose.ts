@@ -20,10 +20,6 @@ export interface TokenChecks {
 export interface Jose {
   jwtVerify(token: string, keys: KeyFinder, checks: TokenChecks): Promise<{ readonly payload: Claims }>
   decodeProtectedHeader(token: string): { readonly alg?: unknown }
-  createRemoteJWKSet(
-    url: URL,
-    options: { readonly timeoutDuration: number },
-  ): { reload(): Promise<void>; jwks(): object | undefined }
   /** For keys in JSON (JWKS). */
   createLocalJWKSet(keys: { readonly keys: readonly object[] }): KeyFinder
 }

@@ -6,7 +6,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { secretUrl } from '@jwp/protocol/options'
 import { keySetFrom, textOfKeyFile, type KeySet } from './key-set.js'
-import { loadJose } from './load-jose.js'
+import { requestText } from './request-text.js'
 
 export interface SigningKeysOptions {
   /** A path or a URL. */
@@ -24,6 +24,8 @@ interface KeySource {
 }
 
 const reloadBurst = 3
+/** Room for some hundreds of keys with their certificate chains. */
+const maxKeySetBytes = 1_048_576
 
 export class SigningKeys {
   readonly #source: KeySource
@@ -91,8 +93,7 @@ export class SigningKeys {
       if (this.#isFailing) this.#warn('the keys of --auth-jwt-key can be loaded again')
       this.#isFailing = false
     } catch (error) {
-      const { message, cause } = error as Error
-      const why = message === 'fetch failed' && cause instanceof Error ? cause.message : message
+      const why = (error as Error).message
       if (!this.#isFailing)
         this.#warn(`the keys of --auth-jwt-key cannot be loaded (${why}); known keys stay in force`)
       this.#isFailing = true
@@ -110,10 +111,8 @@ export class SigningKeys {
 function urlSource(url: string, timeoutMs: number): KeySource {
   const complaint = secretUrl.complaint(url)
   if (complaint !== undefined) throw new Error(`a JWKS URL must be ${complaint}`)
-  const remote = loadJose().createRemoteJWKSet(new URL(url), { timeoutDuration: Math.ceil(timeoutMs) })
-  const load = async (): Promise<string> => {
-    await remote.reload()
-    return JSON.stringify(remote.jwks())
-  }
+  const accept = 'application/json, application/jwk-set+json'
+  const load = (): Promise<string> =>
+    requestText(url, { accept, withinMs: timeoutMs, maxBytes: maxKeySetBytes })
   return { load, maxAgeMs: 300_000, reloadEveryMs: 5_000 }
 }
