@@ -9,7 +9,8 @@ info:
     A request needs the operator token unless its operation says otherwise, and must use TLS unless it comes from the
     server's host or a `--tls-proxy`. A POST takes a JSON object of at most 16 KiB unless it says otherwise, or 1 KiB
     under `/tree`. A change applies to the whole cluster after the log index in its answer. `GET /log?admin` returns the
-    audit log.
+    audit log. An unknown or repeated parameter, or an unknown field of a POST, gets status 400, except under `/tree`
+    and on the monitoring routes.
 
     Any server relays a request to another one: `/servers/NAME/drain` is the route `/drain` of the server with that
     name or `host:port`, percent-encoded. This works with the operator token, for all routes that need it except

@@ -189,6 +189,9 @@ test.serial(
       ['/clients?sort=size', 400, /^sort must be one of id, /],
       ['/clients?limit=0', 400, /^limit must be/],
       ['/clients?usr=ann', 400, /^unknown parameter "usr"/],
+      ['/clients?user=ann&user=ben', 400, /^the parameter user is given more than once$/],
+      ['/trace?topic=a', 400, /^unknown parameter "topic": expected filter, /],
+      ['/sessions?username=ann', 400, /^unknown parameter "username"/],
       ['/clients?server=z', 404, /^there is no server "z"/],
       ['/clients/show', 400, /^an id is required/],
       ['/clients/show?id=nobody', 404, /^there is no client "nobody"$/],
@@ -201,5 +204,9 @@ test.serial(
       t.regex(answer.error!, error)
     }
     t.like(await callApi(port, '/messages', { topic: '$sys/clients', payload: '' }), { status: 400 })
+    // Ignoring either of these would delete the offline sessions of all users.
+    const deletion = { does: 'delete', offline: true }
+    t.regex((await callApi(port, '/sessions', { ...deletion, user: 'ann' })).error!, /^unknown field "user"/)
+    t.regex((await callApi(port, '/sessions?user=ann', deletion)).error!, /^unknown parameter "user"/)
   },
 )

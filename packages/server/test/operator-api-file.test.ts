@@ -7,16 +7,27 @@ import { statusRoutes } from '#dist/shell/port/http-routes.js'
 import { operatorRoutes } from '#dist/shell/operator/routes.js'
 import { TraceRoute } from '#dist/shell/operator/trace-route.js'
 
+interface Schema {
+  readonly $ref?: string
+  readonly allOf?: readonly Schema[]
+  readonly properties?: object
+}
+
 interface Operation {
   readonly security?: readonly object[]
-  readonly parameters?: readonly { readonly name?: string; readonly schema?: object }[]
+  readonly parameters?: readonly {
+    readonly name?: string
+    readonly $ref?: string
+    readonly schema?: object
+  }[]
+  readonly requestBody?: { readonly content: Record<string, { readonly schema: Schema }> }
 }
 
 const root = new URL('../../../../', import.meta.url)
 const textOf = (path: string): string => readFileSync(new URL(path, root), 'utf8')
 const api = parse(textOf('docs/reference/operator-api.yaml')) as {
   paths: Record<string, Record<string, Operation>>
-  components: { schemas: Record<string, object> }
+  components: { schemas: Record<string, object>; parameters: Record<string, { name: string }> }
 }
 const operations = Object.entries(api.paths).flatMap(([path, methods]) =>
   Object.entries(methods).map(([method, operation]) => ({ ...operation, path, name: `${method} ${path}` })),
@@ -56,6 +67,25 @@ test("the OpenAPI file allows the live page's credential (operator pass) on exac
       .flatMap(operationsOf)
       .sort(),
   )
+})
+
+const fieldsOf = ({ $ref, allOf = [], properties = {} }: Schema): string[] =>
+  $ref === undefined
+    ? [...Object.keys(properties), ...allOf.flatMap(fieldsOf)]
+    : fieldsOf(api.components.schemas[$ref.split('/').at(-1)!]!)
+
+test('the OpenAPI file has exactly the parameters and fields that each route accepts', (t) => {
+  for (const { path, parameters = [], fields = [] } of routes) {
+    const { get, post } = api.paths[path]!
+    const names = (get?.parameters ?? []).map(
+      ({ name, $ref }) => name ?? api.components.parameters[$ref!.split('/').at(-1)!]!.name,
+    )
+    t.deepEqual(names.toSorted(), parameters.toSorted(), path)
+    const described = fieldsOf(post?.requestBody?.content['application/json']!.schema ?? {}).filter(
+      (name) => name !== 'by',
+    )
+    t.deepEqual(described.toSorted(), fields.toSorted(), path)
+  }
 })
 
 test('the OpenAPI file lists the sorts and protocols that the server accepts', (t) => {

@@ -33,6 +33,7 @@ export function accessRoute({ core, requests }: OperatorServer): OperatorRoute {
   }
   return {
     path: '/access',
+    fields: ['who', 'may', 'filter', 'verdict', 'literal', 'exact'],
     read: () => [200, { rules: rules(), settings: core().inspect().admission() }],
     change: (body) => requests.ask({ type: 'change-access', change: ruleChangeFrom(body, principalOf) }),
   }

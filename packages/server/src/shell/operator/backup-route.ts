@@ -11,6 +11,7 @@ const stallLimitMs = 120_000
 
 export const backupRoute = ({ core }: OperatorServer): OperatorRoute => ({
   path: '/backup',
+  parameters: ['allow-stale'],
   stream: (query, response) => {
     // Every root's log has at least its marker entry.
     if (core().inspect().lastIndex === 0)

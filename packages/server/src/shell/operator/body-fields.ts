@@ -1,6 +1,13 @@
 /** Checks for the fields of a POST body. Each throws an error that tells the operator what is wrong. */
 import { maxOperatorWordsLength } from '@jwp/protocol'
 
+/** A misspelt field must not widen a deletion, or drop a limit, silently. */
+export function onlyFields(body: object, names: readonly string[]): void {
+  const unknown = Object.keys(body).find((name) => !names.includes(name))
+  if (unknown !== undefined)
+    throw new Error(`unknown field ${JSON.stringify(unknown.slice(0, 64))}: expected ${names.join(', ')}`)
+}
+
 /**
  * The operator's self-declared name, which `jwp log --admin` shows. It is not verified: only the token authenticates.
  */

@@ -15,7 +15,7 @@ import { mergePages } from '../../core/broker/monitoring/paging.js'
 import { lineIn, oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
 import type { OperatorAnswer } from './operator-requests.js'
-import { filterIn, onlyParameters, pagedOf, pageIn, pageParameters, textIn } from './query-fields.js'
+import { filterIn, pagedOf, pageIn, pageParameters, textIn } from './query-fields.js'
 
 /** How long a kick waits for the client's server to apply it. */
 const kickWithinMs = 5_000
@@ -23,19 +23,9 @@ const kickWithinMs = 5_000
 /** The route behind `jwp clients`, which lists the cluster's clients. */
 const listRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
   path: '/clients',
+  parameters: ['state', 'search', 'user', 'server', 'protocol', 'topic', 'lagging', ...pageParameters],
   isForPages: true,
   read: async (query) => {
-    onlyParameters(
-      query,
-      'state',
-      'search',
-      'user',
-      'server',
-      'protocol',
-      'topic',
-      'lagging',
-      ...pageParameters,
-    )
     const state = oneOf(['connected', 'offline', 'all'], query.get('state') ?? 'connected', 'state')
     const selection = selectionIn(query)
     if (state === 'offline' && selection.server !== undefined)
@@ -72,9 +62,9 @@ function selectionIn(query: URLSearchParams): ClientSelection {
 
 const showRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/clients/show',
+  parameters: ['id', 'user', 'protocol'],
   isForPages: true,
   read: (query) => {
-    onlyParameters(query, 'id', 'user', 'protocol')
     return withClient(
       server,
       lookupOf(query.get('id'), query.get('user'), query.get('protocol')),
@@ -85,9 +75,9 @@ const showRoute = (server: OperatorServer): OperatorRoute => ({
 
 const whyRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/clients/why',
+  parameters: ['id', 'user', 'protocol', 'topic'],
   isForPages: true,
   read: (query) => {
-    onlyParameters(query, 'id', 'user', 'protocol', 'topic')
     const topic = filterIn(query.get('topic'), 'topic')
     if (topic === undefined) throw new Error('a topic is required')
     const lookup = { ...lookupOf(query.get('id'), query.get('user'), query.get('protocol')), topic }
@@ -100,6 +90,7 @@ const whyRoute = (server: OperatorServer): OperatorRoute => ({
 
 const kickRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/clients/kick',
+  fields: ['id', 'username', 'protocol', 'why'],
   isForPages: true,
   change: (body) => {
     const [why, by] = [lineIn(body['why'], 'a reason'), operatorNameIn(body['by'])]

@@ -20,6 +20,8 @@ const drainRoute = ({ core, handle, self, requests }: OperatorServer): OperatorR
   const now = (): DrainAnswer => ({ server: self().name, ...core().drainProgress })
   return {
     path: '/drain',
+    parameters: ['lacking'],
+    fields: ['wish', 'afterDrain'],
     read: (query) => [200, query.has('lacking') ? { lacking: [...core().lackingPending()] } : now()],
     change: async (body) => {
       const action = oneOf(['drain', 'undo', 'leave'] as const, body['wish'], 'wish')
@@ -46,6 +48,7 @@ const drainRoute = ({ core, handle, self, requests }: OperatorServer): OperatorR
 /** `jwp promote`: POST makes this strict server the root. */
 const promoteRoute = ({ core, self, requests }: OperatorServer): OperatorRoute => ({
   path: '/promote',
+  fields: ['acceptLoss'],
   change: async ({ acceptLoss }) => {
     if (acceptLoss !== true) throw new Error('acceptLoss must be true')
     const answer = await requests.ask({ type: 'promote' })
@@ -68,6 +71,7 @@ export interface LevelAnswer extends Partial<ServerVersions> {
 /** `jwp level`: GET reports the cluster's feature level and the newest that its servers support; POST raises it. */
 const levelRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/level',
+  fields: ['level'],
   read: async () => {
     const view = await cluster.walk()
     const { log, speaks, by = [] } = core().status().levels!
@@ -104,6 +108,7 @@ export interface LoadAnswer {
  */
 const loadRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
   path: '/load',
+  parameters: ['after'],
   read: async (query) => {
     const after = Number(query.get('after') ?? Infinity)
     if (Number.isNaN(after)) throw new Error('after must be a log index')
@@ -140,6 +145,7 @@ export interface ServersAnswer {
 /** GET `/servers`: the servers of the cluster. With `?status`, each has its status, without secrets. */
 const serversRoute = ({ cluster, self }: OperatorServer): OperatorRoute => ({
   path: '/servers',
+  parameters: ['status'],
   read: async (query, request) => {
     const { servers, silent } = await cluster.walk()
     const answer: ServersAnswer = {

@@ -19,6 +19,7 @@ export function eventsRoute(
 ): OperatorRoute {
   return {
     path: '/server-events',
+    parameters: ['last', 'follow'],
     stream: (query, response) => {
       const last = Number(query.get('last') ?? Infinity)
       if (Number.isNaN(last)) return refuse(response, 400, 'last must be a number of events')

@@ -27,6 +27,7 @@ export function logRoute({ core }: OperatorServer): OperatorRoute {
   }
   return {
     path: '/log',
+    parameters: ['from', 'admin'],
     read: (query) => {
       if (query.has('admin')) return [200, { changes: core().auditTrail().map(shownChange) }]
       const from = Number(query.get('from') ?? 1)

@@ -11,10 +11,12 @@ import type { ServerCore, ServerInput } from '@jwp/server/core'
 import type { ClientShell } from '../clients/client-shell.js'
 import type { OpenFeeds } from '../common/open-feeds.js'
 import { readBody } from '../common/read-body.js'
+import { onlyFields } from './body-fields.js'
 import type { ClusterQueries } from './cluster-queries.js'
 import { Busy } from './job-runner.js'
 import type { OperatorAccess } from './operator-access.js'
 import type { OperatorAnswer, OperatorRequests } from './operator-requests.js'
+import { whyNotParameters } from './query-fields.js'
 import type { ServerRelay } from './server-relay.js'
 
 /** The limit of a POST body. Its strings have limits of their own. */
@@ -34,6 +36,10 @@ export interface OperatorRoute {
   readonly path: string
   /** Whether the web dashboard may use this route with a pass, its substitute for the operator token. */
   readonly isForPages?: boolean
+  /** The query parameters of a GET. Any other is refused. */
+  readonly parameters?: readonly string[]
+  /** The fields of a POST body, besides `by`. Any other is refused. */
+  readonly fields?: readonly string[]
   /** Handles GET. */
   readonly read?: (
     query: URLSearchParams,
@@ -84,10 +90,15 @@ export class OperatorApi {
       feeds.add(response, () => (isRelayed ? undefined : access.whyNot(request)))
     }
     const answerHere = async (): Promise<void> => {
-      if (stream === undefined)
-        return send(response, await answerOf(route, request, response, new URLSearchParams(query)))
+      const parameters = new URLSearchParams(query)
+      const fault = whyNotParameters(parameters, request.method === 'POST' ? [] : (route.parameters ?? []))
+      if (fault !== undefined) {
+        request.resume()
+        return refuse(response, 400, fault)
+      }
+      if (stream === undefined) return send(response, await answerOf(route, request, response, parameters))
       request.resume()
-      stream(new URLSearchParams(query), response)
+      stream(parameters, response)
     }
     const answering =
       server === undefined ? answerHere() : this.#relay(server, url!, request, response, answerHere)
@@ -111,16 +122,17 @@ export class OperatorApi {
 }
 
 async function answerOf(
-  { read, change, stream, maxBodyBytes = defaultMaxBodyBytes }: OperatorRoute,
+  { read, change, stream, fields = [], maxBodyBytes = defaultMaxBodyBytes }: OperatorRoute,
   request: IncomingMessage,
   response: ServerResponse,
   query: URLSearchParams,
 ): Promise<OperatorAnswer> {
   try {
-    if (request.method === 'POST' && change !== undefined)
-      return await change(
-        (JSON.parse(await readBody(request, maxBodyBytes)) ?? {}) as Record<string, unknown>,
-      )
+    if (request.method === 'POST' && change !== undefined) {
+      const body = (JSON.parse(await readBody(request, maxBodyBytes)) ?? {}) as Record<string, unknown>
+      onlyFields(body, [...fields, 'by'])
+      return await change(body)
+    }
     request.resume()
     if (request.method === 'GET' && read !== undefined) return await read(query, request)
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Checks for the parameters of a GET. Each throws an error that tells the operator what is wrong. */
+/** Checks for the parameters of a GET. Each tells the operator what is wrong. */
 import { whyNoFilter } from '@jwp/protocol'
 import { pageLimits, type Paged } from '@jwp/protocol/internal'
 import type { Page, PageRequest, SortKey } from '../../core/broker/monitoring/paging.js'
@@ -6,11 +6,15 @@ import { oneOf } from './body-fields.js'
 
 const maxTextLength = 1_024
 
-/** A misspelt parameter must not widen the selection silently. */
-export function onlyParameters(query: URLSearchParams, ...names: readonly string[]): void {
-  const unknown = [...query.keys()].find((name) => !names.includes(name))
-  if (unknown !== undefined)
-    throw new Error(`unknown parameter ${JSON.stringify(unknown.slice(0, 64))}: expected ${names.join(', ')}`)
+/** A misspelt or repeated parameter must not change the selection silently. */
+export function whyNotParameters(query: URLSearchParams, names: readonly string[]): string | undefined {
+  const expected = names.join(', ') || 'none'
+  for (const name of query.keys()) {
+    if (!names.includes(name))
+      return `unknown parameter ${JSON.stringify(name.slice(0, 64))}: expected ${expected}`
+    if (query.getAll(name).length > 1) return `the parameter ${name} is given more than once`
+  }
+  return undefined
 }
 
 /** Validates a text parameter. Returns undefined if it is absent or empty. */

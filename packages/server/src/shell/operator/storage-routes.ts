@@ -7,6 +7,7 @@ import type { OperatorRoute, OperatorServer } from './operator-api.js'
 /** `jwp groups`: GET lists the consumer groups, POST deletes those of one name, or retries their dead letters. */
 const groupsRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/groups',
+  fields: ['does', 'name'],
   isForPages: true,
   read: async () => [200, { groups: await cluster.run(core().queries.groups()) }],
   change: ({ does, name, by }) => {
@@ -20,6 +21,7 @@ const groupsRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute
 /** `jwp retention` and `jwp purge`: GET lists the policies; POST sets or removes one, or purges. */
 const retentionRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
   path: '/retention',
+  fields: ['does', 'filter', 'ageMs', 'messages', 'bytes'],
   // JSON turns Infinity, which is no limit, into null.
   read: () => [200, core().inspect().retention()],
   change: (body) => {
@@ -34,6 +36,7 @@ const retentionRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
 
 const purgeRoute = ({ requests }: OperatorServer): OperatorRoute => ({
   path: '/purge',
+  fields: ['filter'],
   change: (body) => requests.ask({ type: 'change-retention', change: { ...targetOf(body), does: 'purge' } }),
 })
 
@@ -46,6 +49,8 @@ function targetOf({ filter, by }: Record<string, unknown>): { filter: string; by
 /** `jwp usage` and `jwp sessions`: GET reports what users hold, POST removes some of it. */
 const usageRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
   path: '/usage',
+  parameters: ['user'],
+  fields: ['does', 'kind', 'username'],
   read: (query) => [200, { quotas: core().usage(query.get('user') ?? undefined) }],
   change: ({ does, kind, username, by }) => {
     oneOf(['clear'] as const, does, 'the action')
@@ -61,6 +66,8 @@ const usageRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
 
 const sessionsRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/sessions',
+  parameters: ['user', 'client', 'offline'],
+  fields: ['does', 'username', 'clientId', 'offline'],
   read: async (query) => [
     200,
     await cluster.run(

@@ -10,7 +10,7 @@ import {
 } from '@jwp/protocol/internal'
 import { operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
-import { filterIn, limitIn, onlyParameters, pagedOf, pageIn, pageParameters } from './query-fields.js'
+import { filterIn, limitIn, pagedOf, pageIn, pageParameters } from './query-fields.js'
 
 const payloadBytes = 4_096
 const maxMessages = 200
@@ -18,9 +18,9 @@ const maxMessages = 200
 /** The route behind `jwp topics`, which lists topics. */
 const listRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/topics',
+  parameters: ['filter', ...pageParameters],
   isForPages: true,
   read: async (query) => {
-    onlyParameters(query, 'filter', ...pageParameters)
     const request = pageIn(query, topicSorts, ['topic'])
     const page = await server.cluster.run(
       server.core().queries.topics(filterIn(query.get('filter'), 'filter'), request),
@@ -41,9 +41,9 @@ const isUnused = ({ messages, retained, subscribers, offlineSubscribers, groups 
 /** One level of the live page's tree. */
 const treeRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/topics/tree',
+  parameters: ['parent', 'limit', 'cursor'],
   isForPages: true,
   read: async (query) => {
-    onlyParameters(query, 'parent', 'limit', 'cursor')
     const request = pageIn(query, ['topic'], ['topic'])
     // The first level of `/a` is empty.
     const parent = query.has('parent') ? (filterIn(query.get('parent'), 'parent') ?? '') : undefined
@@ -72,9 +72,10 @@ async function subscribersOf(
 /** GET reads recent messages, whatever the ACLs say. POST publishes one as `anonymous`. */
 const messagesRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/messages',
+  parameters: ['filter', 'limit', 'before', 'after'],
+  fields: ['topic', 'payload', 'retain'],
   isForPages: true,
   read: async (query) => {
-    onlyParameters(query, 'filter', 'limit', 'before', 'after')
     const request = {
       filter: filterIn(query.get('filter'), 'filter') ?? '#',
       limit: limitIn(query, maxMessages),

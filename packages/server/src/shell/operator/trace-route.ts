@@ -17,6 +17,7 @@ const longestMs = 600_000
 
 export class TraceRoute implements OperatorRoute {
   readonly path = '/trace'
+  readonly parameters = ['filter', 'rate', 'activities']
   readonly #readers = new Map<number, ServerResponse>()
   #count = 0
 

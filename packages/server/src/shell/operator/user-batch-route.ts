@@ -37,6 +37,7 @@ export function batchRoute({ core, requests }: OperatorServer): OperatorRoute {
   }
   return {
     path: '/users/batch',
+    fields: ['does', 'users'],
     maxBodyBytes: maxBatchBytes,
     change: ({ does, users, by }) => {
       if (does !== 'add' && does !== 'check') throw new Error('the action must be one of add, check')

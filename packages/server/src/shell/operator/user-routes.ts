@@ -28,6 +28,8 @@ function usersRoute({ core, clients, cluster, requests }: OperatorServer): Opera
   }
   return {
     path: '/users',
+    parameters: ['name', 'all'],
+    fields: ['does', 'username', 'secret', 'isRandom', 'why'],
     read: async (query) => {
       const name = query.get('name')
       if (name === null) return query.has('all') ? all() : sessions()
