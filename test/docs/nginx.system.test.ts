@@ -21,7 +21,8 @@ function localConfig(folder: string, httpsPort: number): string {
     (name) => `${name}_temp_path ${folder}/${name};`,
   )
   return `daemon off; pid ${folder}/nginx.pid;\n${config}`
-    .replace('http {', `http { access_log off; ${files.join(' ')}`)
+    .replace('http {', `http { ${files.join(' ')}`)
+    .replace('/var/log/nginx', folder)
     .replaceAll(/(alpha|beta|gamma):3781/g, (_, host: string) => {
       return `127.0.0.1:${3781 + ['alpha', 'beta', 'gamma'].indexOf(host)}`
     })
