@@ -171,7 +171,7 @@ const wrongAddresses: readonly (readonly [string, RegExp])[] = [
   ['/events?subscribe=a&last=none', /last must be a number of messages/],
   ['/events?subscribe=a&from=yesterday', /from must be a date/],
   ['/events?subscribe=a&from=2020-01-01&last=3', /cannot be used together/],
-  ['/events?last=3', /add subscribe=/],
+  ['/events?last=3', /add topic=/],
 ]
 test('a URL without a valid topic gets an error', async (t) => {
   const server = await serve(t)

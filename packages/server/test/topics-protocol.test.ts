@@ -135,10 +135,28 @@ test('activities arrive in message id order across topics, also when one is late
   t.pass()
 })
 
-test('a message\'s topic field is ignored if the client did not request the "topics" feature', async (t) => {
+test('a message that may be meant for a topic is refused, and never broadcast', async (t) => {
+  const server = await serve(t)
+  const witness = await new RawClient(t, server).loginAnonymously()
+  for (const [features, fields, says] of [
+    [undefined, { topic: 'a' }, /the field topic needs the feature topics/],
+    [undefined, { Topic: 'a' }, /the field Topic needs the feature topics/],
+    [['topics'], { Topic: 'a' }, /unknown field "Topic"/],
+    [['topics'], { channel: 'a' }, /unknown field "channel"/],
+    [['topics'], { topic: null }, /its topic is null/],
+  ] as const) {
+    const sender = await logIn(t, server, { features })
+    sender.send({ command: 'ACTIVITY_MESSAGE', ...fields, activity: { text: 'private' } })
+    t.regex(String((await sender.next())['info']), says)
+  }
+  publish(witness, 'for all')
+  t.deepEqual(await receivedUpTo(witness, 'for all'), [])
+})
+
+test('a client without the "topics" feature may add fields of its own to a broadcast, but cannot subscribe', async (t) => {
   const server = await serve(t)
   const client = await new RawClient(t, server).loginAnonymously()
-  publish(client, 'for all', 'a+#')
+  client.send({ command: 'ACTIVITY_MESSAGE', sentAt: 7, topic: null, activity: { text: 'for all' } })
   t.deepEqual(await receivedUpTo(client, 'for all'), [])
   t.regex(
     String((await client.ask({ command: 'SUBSCRIBE', filters: ['a'] }))['info']),

@@ -328,12 +328,9 @@ const retainMarkOf = (members: Uint8Array): RetainMark => (members.length === 0 
 
 /** The topics of a batch of messages, or undefined if one is invalid. The slow path then reports the error. */
 function topicsOf({ features }: ClientState, lines: ActivityLines): readonly TopicStretch[] | undefined {
-  const { topics, spans } = lines
-  // Without the feature, `topic` is ignored like any unknown field.
-  if (!features.usesTopics) return [{ topic: undefined, end: spans.length / 2 }]
-  return topics.some(({ topic }) => topic !== undefined && whyNoTopic(topic) !== undefined)
-    ? undefined
-    : topics
+  const isRefused = ({ topic }: TopicStretch): boolean =>
+    topic !== undefined && (!features.usesTopics || whyNoTopic(topic) !== undefined)
+  return lines.topics.some(isRefused) ? undefined : lines.topics
 }
 
 function required(id: number | undefined): number {

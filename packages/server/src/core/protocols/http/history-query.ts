@@ -3,7 +3,9 @@ import { maxHistoryLimit, readIsoTime } from '@jwp/protocol'
 import type { CommandOf } from '../../broker/common/commands.js'
 import { InvalidCommand } from '../../broker/common/invalid-command.js'
 import { attempt, filtersOf } from '../arguments.js'
-import { valuesIn } from './address-query.js'
+import { valuesIn, whyCutFilter, whyNotParameters } from './address-query.js'
+
+const parameters = { repeatable: ['topic'], single: ['before', 'after', 'limit'] }
 
 /** Mistaken parameter names and their corrections. Ignoring them would silently return the wrong page. */
 const mistaken = {
@@ -23,10 +25,9 @@ export function historyRequestOf(address: string): CommandOf<'history'> | string
   if (!topics || !befores || !afters || !limits) return undefined
   for (const [name, meant] of Object.entries(mistaken))
     if (valuesIn(address, name)?.length !== 0) return `unknown parameter ${name}: use ${meant}`
-  // Clients drop an unescaped # and all that follows it.
-  if (/[?&]topic=[^&]*\/$/.test(address))
-    return 'the filter ends with a slash: write # as %23, or a final slash as %2F'
   if (befores.length + afters.length > 1) return 'give at most one of before and after'
+  const whyNot = whyNotParameters(address, parameters) ?? whyCutFilter(address)
+  if (whyNot !== undefined) return whyNot
   const limit = limits.length === 0 ? undefined : /^\d+$/.test(limits.join()) ? Number(limits[0]) : 0
   if (limit !== undefined && (limit < 1 || limit > maxHistoryLimit))
     return `limit must be a whole number from 1 to ${maxHistoryLimit}`

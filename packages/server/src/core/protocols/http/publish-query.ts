@@ -1,7 +1,7 @@
 /** The query string and the conditions of `POST /publish`. */
 import { whyNoExpiry } from '@jwp/protocol/internal'
 import type { Message } from '../../broker/common/commands.js'
-import { valuesIn } from './address-query.js'
+import { valuesIn, whyNotParameters } from './address-query.js'
 import { writeConditionOf, type ConditionHeaders } from './entity-tags.js'
 
 export type PublishOptions = Pick<Message, 'expirySeconds' | 'isRetained' | 'replaces' | 'topic'>
@@ -21,6 +21,8 @@ export function publishOptionsOf(
   if (valuesIn(url, 'ifLast')?.length !== 0)
     return 'ifLast is not available over HTTP: use the header If-Match'
   if (valuesIn(url, 'expirySeconds')?.length !== 0) return 'over HTTP, expirySeconds is named expiry'
+  const unknown = whyNotParameters(url, { single: ['topic', 'retain', 'expiry'] })
+  if (unknown !== undefined) return unknown
   const replaces = writeConditionOf(headers)
   if (typeof replaces === 'string') return replaces
   if (replaces !== undefined && !isRetained) return 'If-Match and If-None-Match need a topic and retain'

@@ -50,6 +50,44 @@ function timestampIn(cursor: unknown, field: string): Timestamp {
   return parsed.timestamp
 }
 
+const messageFields: readonly string[] = [
+  'command',
+  'username',
+  'secret',
+  'activity',
+  'id',
+  'topic',
+  'retain',
+  'timeoutMs',
+  'properties',
+  'ifLast',
+  'expirySeconds',
+]
+
+/**
+ * Checks a message that is about to reach all clients for signs that it was meant for a topic. Plain clients may send
+ * fields of their own, so only a topic is such a sign there.
+ * @throws RefusedMessage
+ */
+export function checkBroadcast(fields: Fields, { usesTopics }: ClientFeatures): void {
+  for (const [name, value] of Object.entries(fields)) {
+    const whyNot = usesTopics ? whyNoBroadcastField(name) : whyNoPlainField(name, value)
+    if (whyNot !== undefined)
+      throw new RefusedMessage(`the activity was not published: ${whyNot}`, 'malformed')
+  }
+}
+
+function whyNoBroadcastField(name: string): string | undefined {
+  if (name === 'topic') return 'its topic is null; to broadcast to all clients, leave the field out'
+  return messageFields.includes(name) ? undefined : `unknown field ${JSON.stringify(name.slice(0, 64))}`
+}
+
+function whyNoPlainField(name: string, value: unknown): string | undefined {
+  return value !== null && /^topics?$/i.test(name)
+    ? `the field ${name} needs the feature topics; to broadcast to all clients, leave it out`
+    : undefined
+}
+
 /** @returns `Message.replaces`. @throws InvalidCommand */
 export const conditionOf = ({ ifLast }: Fields): number | undefined =>
   ifLast === undefined ? undefined : ifLast === null ? 0 : timestampIn(ifLast, 'ifLast')

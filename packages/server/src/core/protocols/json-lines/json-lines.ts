@@ -17,6 +17,7 @@ import {
   type Fields,
 } from '../arguments.js'
 import {
+  checkBroadcast,
   conditionOf,
   cursorsOf,
   expiryOf,
@@ -156,7 +157,7 @@ function controlOf(name: string, fields: Fields, { features, certificate }: Send
   }
 }
 
-/** Without the feature `topics`, the fields `topic` and `retain` are ignored. */
+/** Without the feature `topics`, a `topic` is refused, and `retain` is ignored. */
 function messageOf(
   fields: Fields,
   activity: Uint8Array | undefined,
@@ -166,6 +167,7 @@ function messageOf(
   const hasTopics = features.usesTopics
   try {
     const topic = hasTopics ? topicOf(fields) : undefined
+    if (topic === undefined) checkBroadcast(fields, features)
     const isRetained = hasTopics && retainOf(fields)
     const timeoutMs = topic !== undefined && isCount(fields['timeoutMs']) ? fields['timeoutMs'] : undefined
     const replaces = hasTopics ? conditionOf(fields) : undefined

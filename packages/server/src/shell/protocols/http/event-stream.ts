@@ -2,16 +2,10 @@
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { asSessionToken, type ReplayStart } from '@jwp/protocol'
-import {
-  EventSession,
-  parseEventId,
-  sse,
-  valuesIn,
-  type EventRequest,
-  type ServerCore,
-} from '@jwp/server/core'
+import { asSessionToken } from '@jwp/protocol'
+import { EventSession, parseEventId, sse, type EventRequest, type ServerCore } from '@jwp/server/core'
 import { liveStreamHeaders, type HttpAnswer } from '@jwp/transport'
+import { eventsQueryOf } from '../../../core/protocols/http/events-query.js'
 import type { ClientConnection } from '../../clients/client-connection.js'
 import { nodePlatform } from '../../common/platform.js'
 import { HttpClient } from './http-client.js'
@@ -38,15 +32,11 @@ export async function streamEvents(
 ): Promise<void> {
   // No further request is read from this connection, even after a refusal.
   response.setHeader('connection', 'close')
-  const filters = valuesIn(request.url ?? '', 'subscribe')
-  if (filters === undefined) return respond(response, badAddress)
-  const from = replayStartIn(request.url ?? '')
-  if (typeof from === 'string') return respond(response, { code: 400, text: `${from}\n` })
-  if (from !== undefined && filters.length === 0)
-    return respond(response, { code: 400, text: 'last and from need a topic: add subscribe=team/red\n' })
-  const lastId = lastEventIdOf(request)
-  if (lastId === undefined) return respond(response, badAddress)
-  const cursor = parseEventId(lastId)
+  const query = eventsQueryOf(request.url ?? '')
+  if (query === undefined) return respond(response, badAddress)
+  if (typeof query === 'string') return respond(response, { code: 400, text: `${query}\n` })
+  const { filters, from } = query
+  const cursor = parseEventId(lastEventIdOf(request) ?? query.lastEventId)
   const untilMs = performance.now() + catchUpTimeoutMs
   while (cursor !== undefined && needs.core().isBehind(cursor) && performance.now() < untilMs)
     await sleep(catchUpPollMs)
@@ -65,14 +55,12 @@ export async function streamEvents(
 
 /**
  * A new EventSource cannot send the header, so its page puts the id in the address. When it reconnects by itself, its
- * header has the newer id. Undefined: invalid percent-encoding.
+ * header has the newer id.
  */
-function lastEventIdOf({ headers, url = '' }: IncomingMessage): string | undefined {
+function lastEventIdOf({ headers }: IncomingMessage): string | undefined {
   const header = headers['last-event-id']
   // Node reads headers as Latin-1, and browsers send the id in UTF-8.
-  if (header !== undefined) return Buffer.from(String(header), 'latin1').toString()
-  const values = valuesIn(url, 'lastEventId')
-  return values && (values[0] ?? '')
+  return header === undefined ? undefined : Buffer.from(String(header), 'latin1').toString()
 }
 
 /** An EventSource gives up for good on any status but 200, so it is told of temporary failures inside a stream. */
@@ -136,17 +124,4 @@ function serve(
   })
   needs.open(client)
   session.start(nodePlatform)
-}
-
-/** `?last=10`, or `?from=2026-12-24T18:00Z`. A string is an error message. Undefined: only retained messages. */
-function replayStartIn(address: string): ReplayStart | string | undefined {
-  const [last, from] = [valuesIn(address, 'last')?.[0], valuesIn(address, 'from')?.[0]]
-  if (last !== undefined && from !== undefined) return 'last and from cannot be used together'
-  if (last !== undefined)
-    return /^[1-9]\d{0,14}$/.test(last)
-      ? { last: Number(last) }
-      : 'last must be a number of messages, 1 or more'
-  if (from === undefined) return undefined
-  const time = /^\d{1,15}$/.test(from) ? Number(from) : Date.parse(from)
-  return Number.isNaN(time) ? 'from must be a date such as 2026-12-24T18:00Z, or Unix milliseconds' : { time }
 }

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { metaOf, payloadOfRecord, whyNoTopic, type LogRun } from '@jwp/protocol'
 import { cursorAt } from '@jwp/protocol/internal'
 import { valuesIn } from '@jwp/server/core'
+import { whyNotParameters } from '../../../core/protocols/http/address-query.js'
 import { entityTagOf, readStatusOf } from '../../../core/protocols/http/entity-tags.js'
 import { nodePlatform } from '../../common/platform.js'
 import type { Read } from './read-once.js'
@@ -18,7 +19,9 @@ const notFound: Answer = {
 export function retainedRead({ url = '', headers }: IncomingMessage): Read | Answer {
   const topics = valuesIn(url, 'topic')
   if (topics === undefined) return badAddress
-  const whyNot = topics.length === 1 ? whyNoTopic(topics[0]) : 'name one topic: /retained?topic=TOPIC'
+  const whyNot =
+    whyNotParameters(url, { single: ['topic'] }) ??
+    (topics.length === 1 ? whyNoTopic(topics[0]) : 'name one topic: /retained?topic=TOPIC')
   if (whyNot !== undefined) return httpError(400, 'malformed', whyNot)
   let answer = notFound
   return {
