@@ -40,7 +40,10 @@ test.serial(
   async (t) => {
     const { cluster, start, port, jwp, greedy, modest } = await startCluster(t)
     t.is(await greedy.sessions(100, 20_000), '0x97')
-    t.is(await greedy.sessions(10_000), '0x97')
+    t.is(await greedy.sessions(10_000), undefined, 'its abandoned sessions give way')
+    const { quotas } = (await cluster.status('a'))!
+    const memory = quotas!.find(({ name }) => name === 'mqtt-session-memory')!
+    t.true(memory.used <= memory.limit * 0.94, `${memory.used} of ${memory.limit}`)
     t.is(await greedy.messages(1_000, { retain: true, bytes: 40_000 }), '0x97')
     t.regex((await greedy.filters(16, 256, true))!, /memory for devices/)
     t.regex((await greedy.groups(2_000, 'jobs'))!, /its share of the limit on consumer groups/)
