@@ -92,6 +92,16 @@ test("a returning user's missed messages are buffered until the application star
   t.deepEqual(heard, [1, 2, 3])
 })
 
+test('a listener that is added after broadcasts were dropped is told of them', async (t) => {
+  const { server, connection } = await begin(t, { maxBuffered: 2 })
+  connection.subscribe('news')
+  for (const n of [1, 2, 3]) server.broadcast(server.connections[0]!, { n })
+  await connection.send({ text: 'after all three' })
+  const gap = new Promise((resolve) => connection.once('gap', resolve))
+  connection.on('broadcast', () => undefined)
+  t.deepEqual(await gap, { from: 1, to: 4, missed: 4 })
+})
+
 test('an application that starts reading late is told once which broadcasts were dropped before then', (t) => {
   const unread = new Unread()
   t.true(unread.isAwaited)

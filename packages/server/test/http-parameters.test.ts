@@ -37,6 +37,7 @@ test('the routes that read refuse an unknown or repeated parameter, and a filter
     ['events?topic=x&last=1&last=9', /last is given more than once/],
     ['events?topic=x&from=%FF', /from is not percent-encoded/],
     ['events?topic=', /filter/],
+    ['events?topic=x&lastEventId=42', /last event id is invalid/],
     ['events?topic=team/#', /write # as %23/],
     ['events?subscribe=team/#', /write # as %23/],
     ['history?Topic=x', /"Topic"/],

@@ -191,7 +191,7 @@ export class Readers {
 
   listenerAdded(): void {
     // Deferred, because `newListener` fires before the listener is added.
-    if (this.#unread.isAwaited || this.#leftAt !== undefined) nextTick(() => this.#giveToListeners())
+    if (!this.#unread.hasReader) nextTick(() => this.#giveToListeners())
   }
 
   observe(effect: ClientEffect): void {
@@ -309,7 +309,7 @@ export class Readers {
 
   /** A listener counts as the first reader, and gets the broadcasts queued so far. */
   #giveToListeners(): void {
-    while ((this.#unread.isAwaited || this.#leftAt !== undefined) && this.#needs.hasListeners()) {
+    while (!this.#unread.hasReader && this.#needs.hasListeners()) {
       const broadcast = this.#queue.take()
       if (broadcast === undefined) return this.#readerStarted()
       this.#needs.emit('broadcast', broadcast)

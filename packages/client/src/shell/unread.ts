@@ -25,6 +25,10 @@ export class Unread {
     return this.#is === 'awaited'
   }
 
+  get hasReader(): boolean {
+    return this.#is === 'come'
+  }
+
   /** Whether the time limit has passed, so that a full queue ends the wait for a first reader. */
   get isWaitOver(): boolean {
     return this.#isWaitOver

@@ -36,7 +36,14 @@ export async function streamEvents(
   if (query === undefined) return respond(response, badAddress)
   if (typeof query === 'string') return respond(response, { code: 400, text: `${query}\n` })
   const { filters, from } = query
-  const cursor = parseEventId(lastEventIdOf(request) ?? query.lastEventId)
+  const lastId = lastEventIdOf(request) ?? query.lastEventId
+  const cursor = parseEventId(lastId)
+  // Starting anew would skip, without a gap, what the subscriber has missed.
+  if (cursor === undefined && lastId !== '')
+    return respond(response, {
+      code: 400,
+      text: 'the last event id is invalid: leave it out to start anew\n',
+    })
   const untilMs = performance.now() + catchUpTimeoutMs
   while (cursor !== undefined && needs.core().isBehind(cursor) && performance.now() < untilMs)
     await sleep(catchUpPollMs)
