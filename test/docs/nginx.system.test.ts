@@ -80,7 +80,7 @@ test('three servers behind nginx serve HTTP, SSE, WebSocket and TCP over TLS, to
   const status = async (request: string): Promise<string> =>
     (await run(`curl -o /dev/null -w '%{http_code}' ${request}`)).printed()
   const target = "--json '{}' 'https://jwp.example/publish?topic=team/red'"
-  t.is(await status(target), '403')
+  t.is(await status(target), '401')
   t.is(await status(`-u ann:wrong ${target}`), '401')
   t.regex(await status('https://jwp.example/status'), /^40[13]$/)
 

@@ -105,7 +105,7 @@ test('SIGHUP reloads limits and tokens, lists the settings that need a restart, 
     )
     t.deepEqual([await accepts('one'), await accepts('two'), await logIn()], [true, false, 'LOGIN_SUCCESS'])
   }
-  const changed = 'operator-token: two\nmax-clients: 1\nmax-rate: 5\nanonymous: deny\naccess: open'
+  const changed = 'operator-token: two\nmax-clients: 1\nmax-rate: 5\nanonymous: deny\noffline: missed'
   t.regex(
     await reload(changed),
     /restart to apply anonymous\n.*reloaded the operator token \(operator-token\), the limits \(max-clients\)\n/,

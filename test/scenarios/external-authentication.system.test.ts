@@ -125,9 +125,9 @@ test('operators can list, kick and ban external users, but their accounts cannot
 test("a deleted username passes to its external user, who gets new messages but none of the old account's", async (t) => {
   const cluster = new RealCluster(t)
   const a = await cluster.startServer('a', undefined, ['--level', 'newest'])
-  const b = await cluster.startServer('b', 'a', programFlags(cluster))
-  const topic = inboxOf('ann')
   await register({ servers: [`localhost:${a.port}`], username: 'ann', secret: 'old' })
+  const b = await cluster.startServer('b', 'a', [...programFlags(cluster), '--anonymous', 'allow'])
+  const topic = inboxOf('ann')
   const writer = await connect({ servers: [`localhost:${b.port}`] })
   await writer.send({ text: 'for the old ann' }, { topic })
   await users(cluster, 'delete', 'ann')

@@ -218,7 +218,7 @@ test.serial(
     const a = await cluster.startServer('a', undefined, flags)
     const [b, denying, usual] = await Promise.all([
       cluster.startServer('b', 'a', flags),
-      cluster.startServer('c', 'a', [...flags, '--anonymous', 'deny']),
+      new RealCluster(t).startServer('c', undefined, [...flags, '--anonymous', 'deny']),
       cluster.startServer('d', 'a'),
     ])
     const logIn = async ({ port }: JwpProcess, username: string, password?: string) => {

@@ -159,12 +159,12 @@ test.serial(
 test.serial(
   'with --access closed, a reply is published only to a response topic that the requester is allowed to use',
   async (t) => {
-    const { port, operate } = await setUp(t, ['--access', 'closed'])
+    const { port, operate } = await setUp(t, ['--access', 'closed', '--registration', 'open'])
     const secret = 'correct horse'
     for (const username of ['ann', 'service'])
       await register({ servers: `localhost:${port}`, username, secret })
     for (const rule of [
-      ...['publish #', 'publish $user/#', 'subscribe ask', 'subscribe $session/#'].map(
+      ...['publish #', 'publish $user/#', 'subscribe ask', 'subscribe $session/#', 'group g'].map(
         (each) => `${each} --who user:service`,
       ),
       ...['publish ask', 'publish $session/#', 'subscribe $user/#', 'subscribe news'].map(

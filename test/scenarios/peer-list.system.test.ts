@@ -110,7 +110,15 @@ test.serial(
       'closed',
       ...auth('hunter2'),
     ])
-    const b = await cluster.startServer('b', 'a', ['--name', 'b', '--heartbeat', '0.25s', ...auth('hunter3')])
+    const b = await cluster.startServer('b', 'a', [
+      '--name',
+      'b',
+      '--access',
+      'open',
+      '--heartbeat',
+      '0.25s',
+      ...auth('hunter3'),
+    ])
     await until('both warn', () => [a, b].every((server) => server.printed().includes('--auth-url differs')))
     t.regex(a.printed(), /--access is closed here, but open at b: it must match on all servers/)
     t.regex(b.printed(), /--access is open here, but closed at a/)

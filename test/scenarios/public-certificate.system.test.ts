@@ -116,7 +116,14 @@ test('SIGHUP adds, renews and removes the public certificate, and the metric fol
   cluster.authority = { issue: () => own }
   writeFileSync(at('jwp.yaml'), '{}')
   const clock = await cluster.startClock()
-  const a = await cluster.startServer('a', undefined, ['--config', at('jwp.yaml'), '--client-ca', devices.ca])
+  const a = await cluster.startServer('a', undefined, [
+    '--config',
+    at('jwp.yaml'),
+    '--client-ca',
+    devices.ca,
+    '--anonymous',
+    'allow',
+  ])
   const ofClock = { tls: endOf(own.cert), ca: endOf(clusterCa.ca) }
   const ofServer = { ...ofClock, 'client-ca': endOf(devices.ca) }
   t.deepEqual([await expiriesAt(clock.port), await expiriesAt(a.port)], [ofClock, ofServer])

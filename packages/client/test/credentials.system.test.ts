@@ -23,7 +23,10 @@ const tokenFor = (seconds: number, claims: JWTPayload = {}): Promise<string> =>
     .setProtectedHeader({ alg: 'ES256' })
     .sign(privateKey)
 
-async function serve(t: ExecutionContext, options: Partial<ServerProcessOptions> = { authJwtKey }) {
+async function serve(
+  t: ExecutionContext,
+  options: Partial<ServerProcessOptions> = { authJwtKey, anonymous: 'allow' },
+) {
   const server = await start(undefined, options)
   t.teardown(() => server.kill())
   return addressOf(server)
@@ -162,9 +165,9 @@ test('renew applies a new token at once, also to a login that does not expire', 
 })
 
 test('renew completes across a failover, and is a no-op for an anonymous client', async (t) => {
-  const root = await start(undefined, { authJwtKey })
+  const root = await start(undefined, { authJwtKey, anonymous: 'allow' })
   t.teardown(() => root.kill())
-  const leaf = await start(root, { authJwtKey })
+  const leaf = await start(root, { authJwtKey, anonymous: 'allow' })
   let rules = [{ may: 'publish', filter: 'room', verdict: 'deny' }]
   const ann = await join(t, {
     servers: addressOf(leaf),
