@@ -115,6 +115,34 @@ test('a seventeenth device is refused; the first sixteen, and the user without a
   t.is((await logIn(t, server))[1]['command'], 'LOGIN_SUCCESS')
 })
 
+test('new devices that log in at two servers at once all replace offline ones, after a retry at most', async (t) => {
+  const root = await serve(t)
+  await annAt(t, root)
+  const servers = [await serveChildOf(t, root), await serveChildOf(t, root)]
+  for (let k = 1; k <= 16; k++) {
+    const [client] = await logIn(t, root, `old ${k}`)
+    client.send({ command: 'LOGOUT' })
+    await client.untilClosed()
+  }
+  await eventually('all are offline everywhere', () =>
+    [root, ...servers].every((server) => {
+      const { online, log } = server.status()
+      return online === 0 && log.applied === root.status().log.last
+    }),
+  )
+  const arrive = async (server: RunningServer, device: string): Promise<unknown> => {
+    const [, first] = await logIn(t, server, device)
+    const [, answer] = first['code'] === 'unavailable' ? await logIn(t, server, device) : [undefined, first]
+    return answer['command']
+  }
+  for (let round = 1; round <= 8; round++)
+    t.deepEqual(await Promise.all(servers.map((server, k) => arrive(server, `new ${round}.${k}`))), [
+      'LOGIN_SUCCESS',
+      'LOGIN_SUCCESS',
+    ])
+  t.like((await logIn(t, root, 'one more'))[1], { command: 'LOGIN_FAILED', code: 'no-room' })
+})
+
 for (const [title, device, words] of [
   ['a number', 7, /a device name must be a string/],
   ['too long', 'x'.repeat(65), /at most 64 bytes/],
