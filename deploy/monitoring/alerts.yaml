@@ -126,6 +126,27 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} dropped messages that a backlog, session or group waited for ({{ $labels.cause }})'
           description: Run jwp doctor for the remedy. Other servers may still have them.
+      # Outlasts a weekend, unlike the alert above. A purge is an operator's own decision.
+      - alert: JwpHasLostMessages
+        expr: min by (job, cluster) (jwp_last_loss_age_seconds{cause!="purge"}) < 7 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The cluster {{ or $labels.cluster $labels.job }} lost messages {{ $value | humanizeDuration }} ago'
+          description: Run jwp doctor for the cause and the remedy. The alert ends a week after the last loss.
+      # Every server reports every backlog.
+      - alert: JwpBacklogNearsLimit
+        expr: max by (job, cluster, limit) (jwp_backlogs_near_limit) > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} backlogs in {{ or $labels.cluster $labels.job }} are near --backlog-{{ $labels.limit }}, and will lose messages'
+          description: Run jwp doctor, which names a session, device or group. Let it catch up, or raise the limit.
+      - alert: JwpGroupHasDeadLetters
+        expr: max by (job, cluster, group) (jwp_group_kept_dead_letters) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The consumer group {{ $labels.group }} has {{ $value }} dead letters'
+          description: Repair the cause and run jwp groups retry before they expire, or purge them.
       - alert: JwpTimersAreLate
         expr: increase(jwp_events_total{event="late-timers"}[10m]) > 5
         labels: { severity: ticket }

@@ -108,3 +108,17 @@ rulesTest(
   server(europe, { jwp_subscriber_lag_max: '234x20', jwp_subscribers_behind_retention: '0 1x19' }),
   ['JwpSubscriberIsBehind', 'europe'],
 )
+
+for (const [title, cause, days, alerts] of [
+  ["Friday's loss is still reported on Monday", 'backlog-age', 3, [['JwpHasLostMessages', 'europe']]],
+  ['a loss is not reported after a week', 'backlog-age', 8, []],
+  ['a purge is not reported for days', 'purge', 3, []],
+] as const)
+  rulesTest(
+    title,
+    {
+      ...server(europe),
+      [`jwp_last_loss_age_seconds{${europe}, cause="${cause}"}`]: `${days * 86_400}+60x20`,
+    },
+    ...alerts,
+  )

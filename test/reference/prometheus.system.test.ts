@@ -16,7 +16,12 @@ import { MqttJs } from '../support/reference/stock/mqtt-js.js'
 import { StrictCluster } from '../support/reference/strict-cluster.js'
 
 // The long timeout keeps a busy machine from causing a failover, and gives messages time to pile up in a partition.
-const deployment = new JwpDeployment({ strict: false, 'silence-limit': '15s', 'mqtt-max-sessions': 20 })
+const deployment = new JwpDeployment({
+  strict: false,
+  'silence-limit': '15s',
+  'mqtt-max-sessions': 20,
+  'backlog-bytes': '4MiB',
+})
 const { site, jwp } = deployment
 let prometheus: Prometheus
 let staging: StrictCluster
@@ -30,6 +35,9 @@ const ofLayouts = [
   'JwpHasNoSpare staging clocks',
   'JwpHasNoSpare staging members',
 ]
+
+/** This alert lasts a week. */
+const pastLoss = 'JwpHasLostMessages production'
 
 const shipped = (file: string): string => readFileSync(inCheckout(`deploy/monitoring/${file}`), 'utf8')
 const instanceOf = (host: Host): string => `${host.name}:3781`
@@ -107,7 +115,9 @@ async function untilResolved(alerts?: readonly string[]): Promise<void> {
   await until(
     () => `the end of ${active.join(', ')}`,
     async () => {
-      active = (await prometheus.activeAlerts()).filter((alert) => alerts?.includes(alert) ?? !isUsual(alert))
+      active = (await prometheus.activeAlerts()).filter(
+        (alert) => alerts?.includes(alert) ?? !(isUsual(alert) || alert === pastLoss),
+      )
       return active.length === 0
     },
   )
@@ -316,6 +326,53 @@ test.serial("a purge removes an offline session's messages", async (t) => {
     },
     fires: at('JwpDropsPendingMessages', root),
   })
+})
+
+test.serial('a job fails for good', async (t) => {
+  const { root } = await roles()
+  await jwp.operate(root, 'access', 'allow', 'group', 'mailer', '--who', 'user:backend')
+  const login = {
+    servers: [instanceOf(root)],
+    username: 'backend',
+    secret: site.credentials.passwords.backend,
+  }
+  const script = `
+    import { readFileSync } from 'node:fs'
+    import { connect } from '${import.meta.resolve('@jwp/client')}'
+    const connection = await connect({ ...${JSON.stringify(login)}, tls: { ca: readFileSync('${caFile}', 'utf8') } })
+    await connection.consume('dev/mail', { group: 'mailer', maxAttempts: 1 }, () => { throw new Error('no relay') })
+    await connection.send({}, { topic: 'dev/mail' })`
+  let worker: Program
+  await check(t, {
+    cause: () =>
+      void (worker = site.client.start('worker', [
+        process.execPath,
+        '--input-type=module',
+        '--eval',
+        script,
+      ])),
+    fires: ['JwpGroupHasDeadLetters production'],
+    repair: async () => {
+      await worker.crash()
+      await jwp.operate(root, 'purge', '$dead/mailer/#', '--yes')
+    },
+  })
+})
+
+test.serial("an offline session's backlog nears its size limit, and then exceeds it", async (t) => {
+  const { root } = await roles()
+  const device = await new MqttJs(site).connect('backend', { session: 'viewer' })
+  await device.subscribe('dev/images')
+  await device.end()
+  const warning = 'JwpBacklogNearsLimit production'
+  await check(t, { cause: () => publish(root, 'dev/images', 37, 100_000), fires: [warning] })
+  await check(t, {
+    cause: () => publish(root, 'dev/images', 37, 100_000),
+    fires: [pastLoss, ...at('JwpDropsPendingMessages', ...site.servers)],
+  })
+  await jwp.operate(root, 'sessions', 'delete', 'viewer', '--yes')
+  await untilResolved([warning, ...at('JwpDropsPendingMessages', ...site.servers)])
+  t.true((await prometheus.activeAlerts()).includes(pastLoss))
 })
 
 test.serial('a subscriber falls behind the retention', async (t) => {

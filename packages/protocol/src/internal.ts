@@ -73,3 +73,10 @@ export {
   type BatchCheck,
   type CheckedUser,
 } from './user-batch.js'
+export {
+  backlogLimits,
+  maxBacklogNameLength,
+  maxDeadLetterGroups,
+  type BacklogStatus,
+  type NearLimit,
+} from './backlog-status.js'

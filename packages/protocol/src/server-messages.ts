@@ -11,6 +11,7 @@ import type { EntryRun, LogRun } from './entry-run.js'
 import type { HistoryMessage } from './history-messages.js'
 import type { Epoch, LogIndex, PublisherId, ServerId, ServerName, Timestamp } from './ids.js'
 import type { TreeLevels } from './levels.js'
+import type { BacklogStatus } from './backlog-status.js'
 import type { MachineFacts } from './machine-facts.js'
 import type { Lineage } from './lineage.js'
 import type { SnapshotRows } from './snapshot-rows.js'
@@ -526,6 +527,8 @@ export interface ServerStatus {
   readonly quotas?: readonly QuotaStatus[] | undefined
   /** The counts of lost messages. Absent in releases that do not count them. */
   readonly losses?: readonly LossStatus[] | undefined
+  /** Absent for the first seconds after a start, and in releases up to feature level 7. */
+  readonly backlogs?: BacklogStatus | undefined
   /** Entries from this server and its subtree that are not in the log yet. */
   readonly pending: number
   readonly users: number

@@ -3,6 +3,7 @@
  * have named fields. Incoming messages are validated field by field before a core sees them.
  */
 import type { Address } from './address.js'
+import { backlogStatusShape } from './backlog-status.js'
 import { maxStandbys } from './clock-messages.js'
 import { logAgeShape, memberStatesShape, originShape, settingsShape } from './cluster-facts.js'
 import { standingShape, strictJoinShape, strictStatusShape } from './cluster-record.js'
@@ -203,6 +204,7 @@ const status = record({
     }),
   ),
   losses: maybe(list(record({ kind: text(64), cause: text(64), count, agoMs: count }), 256)),
+  backlogs: maybe(backlogStatusShape),
   quotas: maybe(
     list(
       record({ name: text(64), unit: oneOf(['bytes', 'count']), used: count, limit: count, refusals: count }),

@@ -186,6 +186,7 @@ export function statusOf(needs: Parts): ServerStatus {
     },
     history: needs.copier.status,
     losses: needs.lossLedger.status,
+    backlogs: needs.queries.backlogs.latest,
     quotas: limitedIn(needs.quotas).map(({ status }) => status),
     pending: queue.size,
     users: directory.size,

@@ -28,6 +28,7 @@ import { OwnEntry } from './runtime-folder/own-entry.js'
 import { fileKeyOf, findFormerSecret } from './runtime-folder/local-servers.js'
 import { LinkShell } from './links/link-shell.js'
 import { listen, rangesFrom } from './port/listen.js'
+import { BacklogWatch } from './metrics/backlog-watch.js'
 import { MachineWatch } from './metrics/machine-watch.js'
 import { openData } from './disk/open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
@@ -115,6 +116,7 @@ class ServerShell implements RunningServer {
   readonly #hashing: SecretHashing
   readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
+  #backlogs: BacklogWatch | undefined
   readonly #http: HttpServer
   /** TLS settings shared by all outgoing connections and renewed in place, or undefined for plain TCP. */
   readonly #dialTls: DialTls | undefined
@@ -318,6 +320,7 @@ class ServerShell implements RunningServer {
     this.#peerNames.logTo(this.warn)
     this.#reportCertificates(this.#options)
     this.#disk?.start(this.#handle, this.warn)
+    this.#backlogs = new BacklogWatch(this.#driver.core.queries.backlogs, this.#http.cluster, this.warn)
     this.#driver.handle({ type: 'start' })
     // Applying the stored log is part of loading it. The server has no link or client yet that would wait for it.
     this.#driver.meter.skip()
@@ -477,6 +480,7 @@ class ServerShell implements RunningServer {
     this.#refusals.flush()
     this.#loggedEvents.flush()
     this.#fedEvents.flush()
+    this.#backlogs?.close()
     this.#http.close()
     this.#accounts.end()
     this.#clock.close()

@@ -7,6 +7,7 @@ import { groupsMutants } from './mutants/groups.js'
 import { historyMutants } from './mutants/history.js'
 import { livenessMutants } from './mutants/liveness.js'
 import { logMutants } from './mutants/log.js'
+import { monitoringMutants } from './mutants/monitoring.js'
 import { mqttMutants } from './mutants/mqtt.js'
 import type { Mutant } from './mutants/mutant.js'
 import { placementMutants } from './mutants/placement.js'
@@ -47,6 +48,7 @@ export const mutants: readonly Mutant[] = [
   ...historyMutants,
   ...livenessMutants,
   ...logMutants,
+  ...monitoringMutants,
   ...mqttMutants,
   ...placementMutants,
   ...presenceMutants,

@@ -1,6 +1,7 @@
 /** Derives problems and risks from the servers' status reports, each with a suggested fix. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
+import { backlogFindings } from './backlog-findings.js'
 import {
   lostFindings,
   settingFindings,
@@ -104,6 +105,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
     )
   findings.push(
     ...servers.flatMap(lossFindings),
+    ...backlogFindings(servers),
     ...quotaFindings(servers),
     ...servers.flatMap(machineFindings),
   )

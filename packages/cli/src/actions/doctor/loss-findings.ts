@@ -4,7 +4,8 @@ import { describeLoss } from '@jwp/protocol/internal'
 import { amountOf, counted } from '../../shared/terminal/readable-numbers.js'
 import type { Finding } from './machine-findings.js'
 
-const recentMs = 86_400_000
+/** Long enough for an operator to return from a holiday. */
+const recentMs = 30 * 86_400_000
 
 export function lossFindings({ name, losses = [] }: Pick<ServerStatus, 'name' | 'losses'>): Finding[] {
   return losses
@@ -50,5 +51,7 @@ export function historyFindings({ name, history }: Pick<ServerStatus, 'name' | '
 function ago(ms: number): string {
   const minutes = Math.floor(ms / 60_000)
   if (minutes === 0) return 'just now'
-  return `${minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')} ago`
+  if (minutes < 120) return `${counted(minutes, 'minute')} ago`
+  const hours = Math.floor(minutes / 60)
+  return `${hours < 48 ? counted(hours, 'hour') : counted(Math.floor(hours / 24), 'day')} ago`
 }

@@ -1,6 +1,6 @@
 /** Prometheus figures, read from the server on request. Nothing is counted per message for their sake. */
 import type { GroupReport, ServerStatus } from '@jwp/protocol'
-import { lossCauses, sparesOf } from '@jwp/protocol/internal'
+import { sparesOf } from '@jwp/protocol/internal'
 import type { ServerFigures } from '@jwp/server/core'
 import { MetricsRegistry } from '@jwp/transport'
 import type { SubscriberLag } from '../../core/broker/monitoring/clients/subscriber-lag.js'
@@ -8,6 +8,7 @@ import type { RefusalCounts } from '../logging/refusal-log.js'
 import { withAllEvents } from './event-counts.js'
 import { describeGroups } from './group-metrics.js'
 import { describeLag } from './lag-metrics.js'
+import { describeBacklogs, describeLosses } from './loss-metrics.js'
 import { Sampler } from './sampler.js'
 import type { TurnCost } from './turn-meter.js'
 
@@ -92,28 +93,8 @@ export function serverMetrics(read: () => Snapshot, counts: Counts): MetricsRegi
   describeGroups(registry, () => groups.latest)
   describeQuotas(registry, () => now.status)
   describeLosses(registry, () => now.status)
+  describeBacklogs(registry, () => now.status)
   return registry
-}
-
-function describeLosses(registry: MetricsRegistry, status: () => ServerStatus): void {
-  // Every cause starts at 0, since Prometheus sees no increase in a series that appears with its first loss.
-  const byCause = (kind: string) => (): Map<string, number> => {
-    const counts = new Map(lossCauses.map((cause) => [cause, 0]))
-    for (const loss of status().losses ?? []) if (loss.kind === kind) counts.set(loss.cause, loss.count)
-    return counts
-  }
-  registry.counters(
-    'jwp_pending_dropped_total',
-    'Messages dropped here while a backlog, MQTT session or group waited for them',
-    'cause',
-    byCause('pending'),
-  )
-  registry.counters(
-    'jwp_history_evicted_total',
-    'Messages dropped here that a retention policy should keep',
-    'cause',
-    byCause('history'),
-  )
 }
 
 function describeQuotas(registry: MetricsRegistry, status: () => ServerStatus): void {

@@ -1,7 +1,7 @@
 /**
  * Runs operator queries step by step, to check that they tolerate any state change between steps. Once the cluster is
  * idle, the servers together must list exactly the live MQTT clients, with no lag for those that acknowledge
- * everything.
+ * everything. No backlog may be reported as near an age limit that the run is too short to approach.
  */
 import type { ClientSummary } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'
@@ -21,6 +21,7 @@ function* rounds({ queries }: ServerCore): Generator<unknown, void, void> {
     yield* queries.topics(undefined, { ...page, sort: 'last' })
     yield* queries.messages({ filter: '#', limit: 20, payloadBytes: 16 })
     yield* queries.groups()
+    yield* queries.backlogs.run()
     for (let turn = 0; turn < restTurns; turn++) yield
   }
 }
@@ -40,6 +41,11 @@ export class OperatorQueries extends Checker implements Observer {
 
   judge(): void {
     if (this.world.plan.isWatched !== true) return
+    this.#judgeClients()
+    for (const server of this.world.alive()) this.#judgeBacklogs(server)
+  }
+
+  #judgeClients(): void {
     const guarantee = 'the list of clients is true'
     const listed = this.world.alive().flatMap(({ core }) => clientsOf(core))
     for (const { plan, isAlive, server, clientId: id } of this.world.mqttClients) {
@@ -51,6 +57,15 @@ export class OperatorQueries extends Checker implements Observer {
       else if (plan.withholds !== true && own.some(({ lag }) => lag > 0))
         this.accuse(guarantee, `${plan.name} has a lag at rest`)
     }
+  }
+
+  #judgeBacklogs({ id, core, options }: ServerProcess): void {
+    const guarantee = 'a backlog is reported only when it is near a limit'
+    if (this.world.elapsedMs > options.limits.backlogMs / 2) return
+    this.run.coverage.of(guarantee, 'servers').check()
+    Array.from(core.queries.backlogs.run())
+    for (const { kind, name, limit } of core.status().backlogs!.nearLimit)
+      if (limit === 'age') this.accuse(guarantee, `${id} reports the ${kind} ${name} as old`)
   }
 }
 

@@ -12,7 +12,7 @@ export interface HistoryParts extends TableParts {
   readonly storedHistory: StoredHistory
   readonly history: Pick<
     History,
-    'agesForCopy' | 'storedTotals' | 'hiddenIn' | 'policyEnds' | 'policyFloors' | 'select'
+    'agesForCopy' | 'storedTotals' | 'hiddenIn' | 'indexBefore' | 'policyEnds' | 'policyFloors' | 'select'
   >
   readonly losses: Pick<Losses, 'readable'>
   readonly openReader: (request: ReadRequest) => Reader

@@ -13,6 +13,7 @@ import {
   type SessionReports,
   type SessionSelection,
 } from '../mqtt-sessions/session-reports.js'
+import { BacklogSurvey } from './backlogs/backlog-survey.js'
 import { listClients, type ClientSelection } from './clients/client-list.js'
 import { findHere, resolveClient, type Findings, type Lookup, type Match } from './clients/client-lookup.js'
 import { subscriberLag, type SubscriberLag } from './clients/subscriber-lag.js'
@@ -37,7 +38,11 @@ export interface ServerAnswers {
 }
 
 export class Queries {
-  constructor(private readonly needs: QueryParts) {}
+  readonly backlogs: BacklogSurvey
+
+  constructor(private readonly needs: QueryParts) {
+    this.backlogs = new BacklogSurvey(needs)
+  }
 
   /** @throws Error for a query of a newer release */
   answer(query: ServerQuery): Job<ServerAnswers[ServerQuery['ask']]> {
