@@ -103,15 +103,15 @@ for (const kinds of [['subscribe'], ['group'], accessKinds] as const)
   test(`each step of applying an ACL file allows no more than the old or the new rules do, even after an interruption: ${kinds.join(', ')}`, async (t) => {
     const property = fc.property(ruleSets(kinds), fc.boolean(), fc.nat(), ([old, next], isOpen, stop) => {
       const bounds = [allowedBy(old!, isOpen), allowedBy(next!, isOpen)]
-      const whole = statesOf(old!, planAcl(old!, next!))
+      const whole = statesOf(old!, planAcl(old!, next!, isOpen))
       const interrupted = whole[stop % whole.length]!
-      const resumed = statesOf(interrupted, planAcl(interrupted, next!))
+      const resumed = statesOf(interrupted, planAcl(interrupted, next!, isOpen))
       return (
         [...whole, ...resumed]
           .map((state) => allowedBy(state, isOpen))
           .every((allowed) => bounds.some((bound) => isWithin(allowed, bound))) &&
         [whole, resumed].every((states) => changesBetween(states.at(-1)!, next!).length === 0) &&
-        planAcl(next!, next!).flat().length === 0
+        planAcl(next!, next!, isOpen).flat().length === 0
       )
     })
     await t.notThrowsAsync(fc.assert(property, { numRuns: 1_000 }))
@@ -126,21 +126,22 @@ const allowing = (...lines: string[]): RuleSet<AclRule> =>
   )
 
 test('widening or narrowing an allow rule never denies what both versions allow', (t) => {
-  for (const pair of [
-    [allowing('subscribe a/+ users'), allowing('subscribe # everyone')],
-    [allowing('publish a/ann user:ann'), allowing('publish a/{user} users')],
-    [allowing('group g user:ann'), allowing('group g users')],
-    [allowing('group g user:ann'), allowing()],
-  ])
+  for (const [isOpen, ...pair] of [
+    [false, allowing('subscribe a/+ users'), allowing('subscribe # everyone')],
+    [false, allowing('publish a/ann user:ann'), allowing('publish a/{user} users')],
+    [false, allowing('group g user:ann'), allowing('group g users')],
+    [true, allowing('group g user:ann'), allowing('group g users')],
+    [true, allowing('group g user:ann'), allowing()],
+  ] as const)
     for (const [old, next] of [pair, pair.toReversed()])
-      for (const state of statesOf(old!, planAcl(old!, next!)))
-        t.true(isWithin(allowedBy(pair[0]!, false), allowedBy(state, false)))
+      for (const state of statesOf(old!, planAcl(old!, next!, isOpen)))
+        t.true(isWithin(allowedBy(pair[0], isOpen), allowedBy(state, isOpen)))
 })
 
 test('applying an ACL file temporarily needs one extra rule to widen a rule, and none to replace it with an unrelated one', (t) => {
   const old = allowing('publish a users')
-  t.is(peakSize(1, planAcl(old, allowing('publish b users')).flat()), 1)
-  t.is(peakSize(1, planAcl(old, allowing('publish # users')).flat()), 2)
+  t.is(peakSize(1, planAcl(old, allowing('publish b users'), false).flat()), 1)
+  t.is(peakSize(1, planAcl(old, allowing('publish # users'), false).flat()), 2)
 })
 
 /**

@@ -65,7 +65,7 @@ export default operatorCommand({
           `"${action}" covers all rules in one file, and takes no filter, --who or --literal`,
         )
       const { runFileAction } = await import('../actions/rules/run-file-action.js')
-      return runFileAction(server, aclStore(server, operatorName(settings.as)), {
+      return runFileAction(server, await aclStore(server, operatorName(settings.as)), {
         action,
         path: may,
         dryRun,

@@ -12,9 +12,12 @@ import { changesBetween, type Change, type RuleSet } from './changes.js'
 
 type Rules = RuleSet<AclRule>
 
-/** @returns the phase that restricts access, and the phase that extends it */
-export function planAcl(current: Rules, desired: Rules): Change<AclRule>[][] {
-  const midpoint = midpointOf(current, desired)
+/**
+ * @param isOpen the cluster allows what no rule mentions
+ * @returns the phase that restricts access, and the phase that extends it
+ */
+export function planAcl(current: Rules, desired: Rules, isOpen: boolean): Change<AclRule>[][] {
+  const midpoint = midpointOf(current, desired, isOpen)
   return [changesBetween(current, midpoint), changesBetween(midpoint, desired)].map((phase) =>
     phase.sort((a, b) => orderOf(a) - orderOf(b)),
   )
@@ -26,14 +29,14 @@ function orderOf({ before, after }: Change<AclRule>): number {
   return after.verdict === 'allow' ? 1 : 3
 }
 
-function midpointOf(current: Rules, desired: Rules): Rules {
+function midpointOf(current: Rules, desired: Rules, isOpen: boolean): Rules {
   const midpoint = new Map<string, AclRule>()
   const keepShared = (rules: Rules, others: Rules): void => {
     const [allows, reserved] = [allowsIn(others), reservedIn(others)]
     // Keep an allow rule if the other set grants the same access in another way. Clients that both sets allow then keep
     // their access while a rule is widened or narrowed.
     const isImplied = (rule: AclRule): boolean =>
-      (rule.may === 'group' && isFree(reservedBy(rule), reserved)) ||
+      (isOpen && rule.may === 'group' && isFree(reservedBy(rule), reserved)) ||
       allows.some((each) => covers(each, rule))
     for (const [key, rule] of rules) {
       const twin = others.get(key)
@@ -43,6 +46,7 @@ function midpointOf(current: Rules, desired: Rules): Rules {
   }
   keepShared(current, desired)
   keepShared(desired, current)
+  if (!isOpen) return midpoint
   // Any client may use a consumer group name that no allow rule mentions. If the midpoint has lost a name's last allow
   // rule, add one that matches no client, so that the name stays restricted.
   const reserved = reservedIn(midpoint)
