@@ -1,2 +1,2 @@
-/** Feature level 8 introduces no new kind of log entry. It adds operations and fields to existing kinds. */
+/** Feature level 8 introduces no new kind of log entry. Its servers honour the stored settings for who gets in. */
 export const levelEight = 8
