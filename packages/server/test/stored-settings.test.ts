@@ -139,3 +139,11 @@ test("a stranger cannot take a deleted user's name while rules grant it access",
   await operate(server, '/access', { ...rule, verdict: 'default' })
   t.regex(await registerAt(t, server, 'boss'), /^REGISTER_SUCCESS/)
 })
+
+test('behind a proxy, a server takes a deny rule only if it can store it', async (t) => {
+  const rule = { who: 'everyone', may: 'subscribe', filter: 'secret/#', verdict: 'deny' }
+  const allowHosts = ['jwp.example']
+  t.regex(JSON.stringify(await operate(await start(t, { allowHosts }), '/access', rule)), /with --data/)
+  const stored = await start(t, { allowHosts, data: dataOf(t) })
+  t.true('index' in (await operate(stored, '/access', rule)))
+})

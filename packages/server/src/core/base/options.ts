@@ -37,7 +37,7 @@ export interface CoreOptions {
    * be the same on all servers. Default: built-in accounts.
    */
   readonly outsideAccounts?: boolean | undefined
-  /** This server listens on more than loopback. Default: false. */
+  /** This server listens on more than loopback, or has a proxy. Default: false. */
   readonly reachesNetwork?: boolean | undefined
   readonly timing: Timing
   readonly limits: Limits

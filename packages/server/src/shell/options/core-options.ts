@@ -30,7 +30,8 @@ export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart
     balance,
     strict: options.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,
     outsideAccounts,
-    reachesNetwork: reachesNetwork(listenHostsOf(options.bindHost, options.advertisedHost)),
+    reachesNetwork:
+      reachesNetwork(listenHostsOf(options.bindHost, options.advertisedHost)) || hasProxy(options),
     timing: { ...defaultTiming, ...timing, reportEveryMs: reportEveryMsFor(timing.syncEveryMs) },
     limits: {
       ...defaultLimits,
@@ -43,6 +44,15 @@ export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart
       maxServers: autoscale && (autoscale.maxServers ?? autoscaleOptions.maxServers.default),
     },
   }
+}
+
+/** A proxy on this machine brings the network to a server that listens on loopback. */
+function hasProxy({
+  allowHosts = [],
+  proxyProtocolFrom = [],
+  tlsProxies = [],
+}: ServerProcessOptions): boolean {
+  return allowHosts.length + proxyProtocolFrom.length + tlsProxies.length > 0
 }
 
 /**

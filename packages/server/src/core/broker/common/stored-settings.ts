@@ -25,7 +25,7 @@ export function settingAt({ who, may, filter }: AccessKey): StoredSetting | unde
 
 /** The setting as an operator gives it. */
 export function settingText(setting: StoredSetting, verdict: SettingVerdict): string {
-  if (setting === 'volatile') return 'listen on a network without --data'
+  if (setting === 'volatile') return 'serve a network without --data'
   if (setting === 'anonymous') return `--anonymous ${verdict}`
   return `--${setting} ${verdict === 'allow' ? 'open' : 'closed'}`
 }
