@@ -58,7 +58,7 @@ class Fixture extends ComponentFixture {
   readonly downlink = { end: Infinity }
   readonly requests = new JoinRequests(
     partial({
-      host: { stamps: { stampForChildren: () => ({}) } },
+      host: { stamps: { stampForChildren: () => ({}) }, settings: { hasUnloggedRestriction: false } },
       forks: new Merging(
         partial({
           ...{ options: this.options, otherTrees: this.merging, quarantine: { isOn: false } },
