@@ -21,7 +21,10 @@ const causes: Readonly<Record<string, readonly [why: string, remedy: string]>> =
   'disk-low': ['the disk was nearly full', 'free disk space, or lower --history-min-free'],
   damage: ['a history file was damaged', 'check the disk; other servers supply what they have'],
   purge: ['an operator purged them', 'nothing, if that was intended: jwp log --admin'],
-  quota: ['a quota was full', 'free or raise the quota that is full: jwp usage'],
+  quota: [
+    'a quota was full',
+    'free or raise the quota that is full (jwp usage), or give each user at most 16 devices',
+  ],
   'not-found': [
     'no reachable server had them',
     'see why they were dropped, in other findings or in the logs; start any absent server',

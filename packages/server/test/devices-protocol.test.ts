@@ -115,6 +115,22 @@ test('a seventeenth device is refused; the first sixteen, and the user without a
   t.is((await logIn(t, server))[1]['command'], 'LOGIN_SUCCESS')
 })
 
+test('new devices replace those without durable subscriptions first, however long the others are away', async (t) => {
+  const server = await serve(t)
+  await annAt(t, server)
+  const visit = async (device: string, ...commands: object[]): Promise<Line> => {
+    const [client, welcome] = await logIn(t, server, device)
+    for (const command of commands) await client.ask(command)
+    client.send({ command: 'LOGOUT' })
+    await client.untilClosed()
+    await eventually('it is offline', () => server.status().online === 0)
+    return welcome
+  }
+  await visit('billing', { command: 'SUBSCRIBE', filters: ['orders/#'], durable: true })
+  for (let k = 0; k < 20; k++) t.like(await visit(`tab ${k}`), { command: 'LOGIN_SUCCESS' })
+  t.like(await visit('billing'), { durable: ['orders/#'] })
+})
+
 test('new devices that log in at two servers at once all replace offline ones, after a retry at most', async (t) => {
   const root = await serve(t)
   await annAt(t, root)

@@ -88,19 +88,33 @@ export class AbsentDevices {
   }
 
   /**
-   * Removes a user's longest absent device, for a new one beyond the limit per user.
+   * Removes one of a user's offline devices, for a new one beyond the limit per user.
    * @returns false if all are online
    */
   replaceWith(device: string): boolean {
     const { time, options } = this.needs
     // A login that is repeated while the log is slow must not remove one device after another.
     if (time.nowMs < (this.#replacing.get(device) ?? 0)) return true
-    const longest = this.#absences.longestOf(userOfRecipient(device))
-    if (longest === undefined) return false
-    this.#absences.delete(longest.key, longest.user)
+    const chosen = this.#takeLeastMissed(userOfRecipient(device))
+    if (chosen === undefined) return false
     this.#replacing.set(device, time.nowMs + options.timing.decideWithinMs)
-    this.#forget([[longest.key, longest.since]], 'quota', () => this.#replacing.delete(device))
+    this.#forget([[chosen.key, chosen.since]], 'quota', () => this.#replacing.delete(device))
     return true
+  }
+
+  /**
+   * Takes the user's longest absent device without durable subscriptions, or else its longest absent one. A program
+   * that names a device per tab must not cost the user's other programs their backlogs.
+   */
+  #takeLeastMissed(user: string): ReturnType<Absences['longestOf']> {
+    const offline = []
+    for (let next; (next = this.#absences.longestOf(user)) !== undefined;) {
+      this.#absences.delete(next.key, user)
+      offline.push(next)
+    }
+    const chosen = offline.find(({ key }) => !this.needs.presence.row(key)?.durable?.length) ?? offline[0]
+    for (const absence of offline) if (absence !== chosen) this.#absences.set(absence)
+    return chosen
   }
 
   /**
