@@ -35,6 +35,15 @@ test.serial('a server without settings inherits those of older servers', async (
   for (const letter of ['c', 'a']) await assertClosed(letter)
 })
 
+test.serial('jwp restore names the flags that an older backup lacks', async (t) => {
+  const { cluster, jwp } = await closedCluster(t)
+  const file = join(cluster.folder, 'old.jwp')
+  t.regex(await jwp('a', 'backup', file), /^0 /)
+  const restore = cluster.start('restore', 0, ['restore', file, '--data', join(cluster.folder, 'r')])
+  t.is(await restore.ended, 0)
+  t.regex(restore.printed(), /warning: .*--anonymous, --registration and --access/)
+})
+
 test.serial('an upgraded cluster stores its settings, and can still be rolled back', async (t) => {
   const { cluster, released, jwp, start, assertClosed } = await closedCluster(t)
   const restart = async (letter: string, other: string, flags: string[], program = {}): Promise<void> => {
@@ -52,6 +61,8 @@ test.serial('an upgraded cluster stores its settings, and can still be rolled ba
   await restart('b', 'a', [])
   await restart('a', 'b', [])
   for (const letter of ['a', 'b']) await assertClosed(letter)
+  await restart('b', 'a', [], released)
+  t.regex(await jwp('a', 'doctor'), /^1 [^]*--anonymous differs/)
   await restart('b', 'a', closed, released)
   await assertClosed('b')
 })

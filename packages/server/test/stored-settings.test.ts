@@ -123,6 +123,17 @@ for (const options of [{ authCommand: 'true' }, { authUrl: 'http://127.0.0.1:1/'
     t.regex(await anonymousAt(t, await start(t, { ...options, anonymous: 'allow' })), /^LOGIN_SUCCESS/)
   })
 
+test('a login with an empty list of rules gets nothing, and one without a list what the cluster allows', async (t) => {
+  const authCommand = `while read -r line; do case "$line" in
+    *ann*) echo '{"allowed":true,"permissions":[]}';; *) echo '{"allowed":true}';; esac; done`
+  const { port } = await start(t, { authCommand })
+  const statusOf = async (username: string) => {
+    const headers = { authorization: `Basic ${btoa(`${username}:secret`)}` }
+    return (await fetch(`http://127.0.0.1:${port}/history?topic=%23`, { headers })).status
+  }
+  t.deepEqual([await statusOf('ann'), await statusOf('bob')], [403, 200])
+})
+
 for (const options of [{ anonymous: 'deny' }, { access: 'closed' }] as const)
   test(`${JSON.stringify(options)} closes registration, unless that is opened explicitly`, async (t) => {
     t.regex(await registerAt(t, await start(t, options)), /^REGISTER_FAILED.*--registration open/)
@@ -146,4 +157,18 @@ test('behind a proxy, a server takes a deny rule only if it can store it', async
   t.regex(JSON.stringify(await operate(await start(t, { allowHosts }), '/access', rule)), /with --data/)
   const stored = await start(t, { allowHosts, data: dataOf(t) })
   t.true('index' in (await operate(stored, '/access', rule)))
+})
+
+test('a new restriction closes a registration that was opened before, unless a running server keeps it open', async (t) => {
+  const opener = await start(t, { anonymous: 'allow', registration: 'open' })
+  const heir = await joinTo(t, opener)
+  await joinTo(t, opener, { access: 'closed' })
+  await untilSettings(heir, 'allow open closed')
+  const data = dataOf(t)
+  const lab = await start(t, { data, name: 'a', anonymous: 'allow', registration: 'open' })
+  t.regex(await registerAt(t, lab, 'ann'), /^REGISTER_SUCCESS/)
+  await lab.leave()
+  const closed = await start(t, { data, name: 'a', anonymous: 'deny' })
+  t.regex(await registerAt(t, closed), /^REGISTER_FAILED.*--registration open/)
+  await untilSettings(await joinTo(t, closed), 'deny closed open')
 })

@@ -118,6 +118,7 @@ test('a token whose rules are malformed, or are in another claim, is refused', a
         await outcomeOf({ [claim]: value }),
         `bad-token: the token is not good: "${claim}" holds ACL rules, which belong in jwp_permissions`,
       )
+  t.regex(await outcomeOf({ jwp_permission: ['org/acme/#'] }), /belong in jwp_permissions/)
   t.is(await outcomeOf({ permissions: ['read:orders'], search: { filter: 'verdict' } }), 'accepted')
 })
 

@@ -3,7 +3,10 @@ import { withProgress } from '../actions/backup/with-progress.js'
 import { argument } from '../shared/flags/argument.js'
 import { defineCommand } from '../shared/flags/define-command.js'
 import { CliFailure } from '../shared/failure/cli-failure.js'
-import { print } from '../shared/terminal/print.js'
+import { print, printWarning } from '../shared/terminal/print.js'
+
+/** The releases that stored no settings. */
+const withoutSettings = /^0\.[0-4]\./
 
 export default defineCommand({
   summary: 'Restore a backup into a new data directory.',
@@ -27,7 +30,7 @@ export default defineCommand({
     const { CannotStart, NoBackup, restoreBackup } = await import('@jwp/server')
     let bytes = 0
     const restoring = restoreBackup(file, data, (restored) => (bytes = restored))
-    const { made, server } = await withProgress('restoring', () => bytes, restoring).catch(
+    const { made, server, software } = await withProgress('restoring', () => bytes, restoring).catch(
       (error: unknown) => {
         if (!(error instanceof NoBackup) && !(error instanceof CannotStart)) throw error
         throw CliFailure.failed(error.message, 'jwp restore --help', error)
@@ -35,5 +38,9 @@ export default defineCommand({
     )
     print(`restored the backup of ${server}, taken at ${made}, to ${data}`)
     print(`start a server with it: jwp server -lp <port> --data ${data}`)
+    if (withoutSettings.test(software))
+      printWarning(
+        `a backup of release ${software} does not say who gets in: start that server with the cluster's --anonymous, --registration and --access, or its topics are open`,
+      )
   },
 })

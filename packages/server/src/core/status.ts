@@ -202,7 +202,7 @@ export function statusOf(needs: Parts): ServerStatus {
     search: needs.lastSearch.latest,
     lost: needs.lostServers.status,
     peers: needs.options.peers,
-    settings: needs.options.settings,
+    settings: needs.options.settings?.concat(needs.gatekeeper.inheritedFlags()),
     strict: needs.strict && { ...needs.strict.status, isNeeded: needs.draining.whyNeeded !== undefined },
     leaving: role.isLeaving,
     draining: role.isDrainRequested,

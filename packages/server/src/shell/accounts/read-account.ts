@@ -27,7 +27,16 @@ const exactRule: Check<SessionRule> = (value, where) => {
   return rule
 }
 
-const rules = list(exactRule, maxSessionRules)
+const ruleList = list(exactRule, maxSessionRules)
+
+/** Allows an inbox that cannot exist. Like any allow rule, it limits its login to what some rule allows. */
+const noGrant: SessionRule = { may: 'publish', filter: '$session/$nothing', verdict: 'allow' }
+
+/** An empty list is what remains of a user's grants when the last is taken away, so it must not mean "unlimited". */
+const rules: Check<SessionRule[]> = (value, where) => {
+  const given = ruleList(value, where)
+  return given.length === 0 ? [noGrant] : given
+}
 
 const answerShape = record({
   allowed: flag,
@@ -67,13 +76,15 @@ export function rulesFrom(claims: Readonly<Record<string, unknown>>): SessionRul
 
 /**
  * A login without rules may do all that the cluster allows, so rules under a wrong name must not pass unnoticed. They
- * are recognised by their fields, even if nested or encoded as a string, since other services' claims can have any name.
+ * are recognised by their fields, even if nested or encoded as a string, since other services' claims can have any name
+ * but ours.
  * @throws Error
  */
 function refuseStrayRules(fields: object, expected: string): void {
   for (const [name, value] of Object.entries(fields)) {
     const json = JSON.stringify(value)
-    if (/"filter\\*":/.test(json) && /"verdict\\*":/.test(json))
+    const isMisspelt = /^jwp.?perm/i.test(name) && name !== expected
+    if (isMisspelt || (/"filter\\*":/.test(json) && /"verdict\\*":/.test(json)))
       throw new Error(`${shown(name)} holds ACL rules, which belong in ${expected}`)
   }
 }

@@ -23,7 +23,11 @@ export interface AdmissionSettings {
   readonly access: 'open' | 'closed'
 }
 
+type SharedSetting = NonNullable<CoreOptions['settings']>[number]
 type Applicant = Pick<ClientState, 'isRemote'>
+
+/** The settings that close registration if they are `deny`. */
+const restrictions = ['anonymous', 'access'] as const
 
 const verdictOfValue = { allow: 'allow', open: 'allow', deny: 'deny', closed: 'deny' } as const
 
@@ -61,9 +65,21 @@ export class Gatekeeper {
 
   /** A restriction would be pointless if every stranger could get an account. */
   get registration(): Verdict {
-    const verdict = this.verdictOn('registration')
-    const isRestricted = this.verdictOn('anonymous') === 'deny' || this.verdictOn('access') === 'deny'
+    const verdict = this.endsOpenRegistration ? 'default' : this.verdictOn('registration')
+    const isRestricted = restrictions.some((setting) => this.verdictOn(setting) === 'deny')
     return verdict === 'default' && isRestricted ? 'deny' : verdict
+  }
+
+  /** Whether this server brings a new restriction to a cluster whose registration was opened without that in mind. */
+  get endsOpenRegistration(): boolean {
+    const { permissions } = this.needs
+    if (this.own.has('registration') || permissions.setting('registration') !== 'allow') return false
+    return restrictions.some(
+      (setting) =>
+        this.own.get(setting) === 'deny' &&
+        this.unconfirmed.has(setting) &&
+        permissions.setting(setting) !== 'deny',
+    )
   }
 
   whyNoAnonymous({ isRemote }: Applicant): Refusal | undefined {
@@ -79,7 +95,7 @@ export class Gatekeeper {
   get closesRegistrationItself(): boolean {
     const { own } = this
     if (own.has('registration')) return own.get('registration') === 'deny'
-    return own.get('anonymous') === 'deny' || own.get('access') === 'deny'
+    return restrictions.some((setting) => own.get(setting) === 'deny')
   }
 
   /** Why the client may not register, or undefined if it may. */
@@ -108,6 +124,13 @@ export class Gatekeeper {
   whyNotKept(what: string): string | undefined {
     if (this.needs.options.disk !== undefined || this.verdictOn('volatile') !== 'allow') return undefined
     return `nothing was changed: a network can reach this cluster, and a restart would forget the ${what}: start the servers with --data`
+  }
+
+  /** The restrictions that this server has from the log alone, as flags, to compare with those of older servers. */
+  inheritedFlags(): SharedSetting[] {
+    return storedSettings
+      .filter((setting) => !this.own.has(setting) && this.needs.permissions.setting(setting) === 'deny')
+      .map((setting) => ({ flag: `--${setting}`, value: setting === 'anonymous' ? 'deny' : 'closed' }))
   }
 
   describe(): AdmissionSettings {

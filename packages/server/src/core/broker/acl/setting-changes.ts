@@ -3,7 +3,7 @@
  * never stop overwriting each other's. A server without a setting also stores a neighbour's restriction, which an older
  * release announces but cannot store.
  */
-import { maxOperatorWordsLength, type AccessBody } from '@jwp/protocol'
+import { maxOperatorWordsLength, type AccessBody, type Verdict } from '@jwp/protocol'
 import { levelEight } from '@jwp/protocol/internal'
 import type { ChildJoined, ParentFound, TreeListener } from '../../replication/services.js'
 import type { CommonParts } from '../common/parts.js'
@@ -21,7 +21,7 @@ export interface SettingChangesNeeds extends Pick<
   CommonParts,
   'levelGate' | 'log' | 'outbox' | 'ownEntries' | 'platform' | 'quarantine' | 'self'
 > {
-  readonly gatekeeper: Pick<Gatekeeper, 'overheard' | 'own' | 'unconfirmed'>
+  readonly gatekeeper: Pick<Gatekeeper, 'endsOpenRegistration' | 'overheard' | 'own' | 'unconfirmed'>
   readonly permissions: Pick<Permissions, 'rowOf' | 'setting'>
   readonly loads: { isCurrent(): boolean }
 }
@@ -48,6 +48,9 @@ export class SettingChanges implements TreeListener {
   advance(): void {
     const { gatekeeper, permissions, loads, quarantine } = this.needs
     if (gatekeeper.own.size + gatekeeper.overheard.size === 0 || !loads.isCurrent() || quarantine.isOn) return
+    // Removed rather than denied, so that a running server with `--registration open` stores that again.
+    if (gatekeeper.endsOpenRegistration && !this.#underWay.has('registration'))
+      this.#store('registration', 'default')
     for (const [setting, verdict] of gatekeeper.own) {
       if (this.#underWay.has(setting)) continue
       if (this.#isStored(setting, verdict)) gatekeeper.unconfirmed.delete(setting)
@@ -89,7 +92,7 @@ export class SettingChanges implements TreeListener {
     return gatekeeper.unconfirmed.has(setting)
   }
 
-  #store(setting: StoredSetting, verdict: SettingVerdict): void {
+  #store(setting: StoredSetting, verdict: Verdict): void {
     const { gatekeeper, permissions, ownEntries, outbox, platform, self } = this.needs
     const key = keyOfSetting(setting)
     const change: AccessBody = {
@@ -101,7 +104,7 @@ export class SettingChanges implements TreeListener {
     const n = ownEntries.publish('access', platform.encodeUtf8(JSON.stringify(change)), () => {
       this.#underWay.delete(setting)
       gatekeeper.unconfirmed.delete(setting)
-      if (verdict === 'deny' || permissions.setting(setting) !== 'deny') return
+      if (verdict !== 'allow' || permissions.setting(setting) !== 'deny') return
       const info = `${settingText(setting, verdict)} has no effect: another server has just set ${settingText(setting, 'deny')}`
       outbox.report({ event: 'warning', info })
     })

@@ -58,8 +58,7 @@ export function operatorActionIn(
     if (kind === 'access' || kind === 'rule') {
       const { by = '', ...change } = accessBodyShape(value, kind)
       const setting = settingAt(change)
-      if (setting !== undefined && change.verdict !== 'default')
-        return { by, says: settingText(setting, change.verdict) }
+      if (setting !== undefined) return { by, says: settingText(setting, change.verdict) }
       const { verdict, may, filter, who } = shownRuleOf(change, change.verdict)
       return { by, says: `${verdict === 'default' ? 'reset' : verdict} ${may} ${filter} --who ${who}` }
     }

@@ -3,7 +3,7 @@
  * index, reach snapshots and backups, and survive a merge, where the stricter value wins. Each row names a user and an
  * inbox that no access can match, so a server of feature level 7 keeps it without harm.
  */
-import type { AccessKey, SessionRule } from '@jwp/protocol'
+import type { AccessKey, SessionRule, Verdict } from '@jwp/protocol'
 
 /** `volatile` is no option: a server sets it to `allow` if a network can reach it and it has no `--data`. */
 export const storedSettings = ['anonymous', 'registration', 'access', 'volatile'] as const
@@ -24,7 +24,8 @@ export function settingAt({ who, may, filter }: AccessKey): StoredSetting | unde
 }
 
 /** The setting as an operator gives it. */
-export function settingText(setting: StoredSetting, verdict: SettingVerdict): string {
+export function settingText(setting: StoredSetting, verdict: Verdict): string {
+  if (verdict === 'default') return `reset --${setting}`
   if (setting === 'volatile') return 'serve a network without --data'
   if (setting === 'anonymous') return `--anonymous ${verdict}`
   return `--${setting} ${verdict === 'allow' ? 'open' : 'closed'}`
