@@ -145,7 +145,7 @@ test.serial("the chat compiles without Node's types, and runs under Vite", async
 test.serial(
   "the chat is rendered by Next.js's server, which keeps Node's types and connects to nothing",
   async (t) => {
-    const cluster = await startJwtCluster(t)
+    const cluster = await startJwtCluster(t, ['--anonymous', 'allow'])
     const home = await projectWith(t, [...react, ...pinned('@types/node'), 'next@16.5.3'], {
       'app/layout.tsx': `export default function Layout({ children }: { children: React.ReactNode }) {
       return <html lang="en"><body>{children}</body></html>

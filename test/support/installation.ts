@@ -43,7 +43,7 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
   // Exercise the parts outside the bundle: the storage, lock, token and metrics libraries, and the browser files.
   const key = join(cluster.folder, 'issuer.pem')
   writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))
-  const flags = ['--data', join(cluster.folder, 'data'), '--auth-jwt-key', key]
+  const flags = ['--data', join(cluster.folder, 'data'), '--auth-jwt-key', key, '--anonymous', 'allow']
   const { port } = await cluster.startServer('a', undefined, flags, { program: jwp })
   t.is((await cluster.metrics('a'))['jwp_is_root'], 1)
   for (const path of ['/client.js', '/tree', '/play'])
