@@ -239,6 +239,8 @@ export class Fleet {
         balance: this.#options.balance,
         strict: this.isStrict,
         authJwtKey: this.#options.authJwtKey,
+        // The anonymous clients run beside those with tokens.
+        anonymous: this.#options.authJwtKey === undefined ? undefined : 'allow',
       }),
       ...argvOf(addressOptions, {
         advertise: advertised,
