@@ -173,7 +173,7 @@ test('renew completes across a failover, and is a no-op for an anonymous client'
     servers: addressOf(leaf),
     token: () => tokenFor(600, { jwp_permissions: rules }),
   })
-  rules = []
+  rules = [{ may: 'publish', filter: 'room', verdict: 'allow' }]
   const whileAway = new Promise((resolve) => ann.once('disconnected', () => resolve(ann.renew())))
   leaf.kill()
   await Promise.all([ann.renew(), whileAway])

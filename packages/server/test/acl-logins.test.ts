@@ -19,7 +19,9 @@ test("a token that allows one tenant's topics reads no other's, live or past", (
 
 test('a token that only allows reading neither publishes nor takes jobs', (t) => {
   const tenant = new AclCore('open').connect('ann', {}, acme)
-  t.false(publish(tenant, 'org/acme/a'))
+  const [refusal] = tenant({ command: 'ACTIVITY_MESSAGE', topic: 'org/acme/a', activity: {} })
+  t.like(refusal, { command: 'NOT_PUBLISHED' })
+  t.regex(refusal!['info'] as string, /only what a rule allows/)
   const [answer] = tenant({ command: 'CONSUME', id: 1, group: 'mailer', filter: 'org/acme/#' })
   t.like(answer, { code: 'forbidden' })
 })

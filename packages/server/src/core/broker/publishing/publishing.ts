@@ -257,7 +257,11 @@ export class Publishing {
     const { topic, retain, body } = message
     if (author !== undefined && !permissions.now.allows(author, 'publish', topic)) {
       const what = topic === undefined ? 'without a topic' : `to ${JSON.stringify(topic)}`
-      return notPublished(`${author.username} may not publish ${what}`, 'forbidden')
+      const isConfined = permissions.now.isOpenTo(undefined) && !permissions.now.isOpenTo(author.rules)
+      const why = isConfined
+        ? ': its login brings a list of permissions, so it gets only what a rule allows'
+        : ''
+      return notPublished(`${author.username} may not publish ${what}${why}`, 'forbidden')
     }
     if (retain !== 'keep') return undefined
     const whyNot = whyNotRetained(this.needs, author?.username ?? codec.userOf(body), message)
