@@ -26,9 +26,9 @@ test.serial('one server lists, pages and kicks the clients of every protocol in 
   const devices = await Promise.all(
     [a, b, c, c, c].map((port, k) => mqttAt(t, port, `dev/${k}`, { clientId: `lamp-${k}` })),
   )
-  const stop = new AbortController()
-  t.teardown(() => stop.abort())
-  await fetch(`http://127.0.0.1:${c}/events?subscribe=dev/3`, { signal: stop.signal })
+  // The teardown keeps the response alive: `fetch` closes the connection of one that is garbage-collected.
+  const events = await fetch(`http://127.0.0.1:${c}/events?subscribe=dev/3`)
+  t.teardown(() => events.body!.cancel().catch(() => undefined))
 
   const pages = [await callApi<ClientPage>(a, '/clients?limit=3&sort=server')]
   while (pages.at(-1)!.next !== undefined)
