@@ -22,8 +22,8 @@ async function startApi(t: ExecutionContext, namespace: string) {
   await site.start()
   await startKubernetesApi(site.client)
   const run = (line: string): Promise<string> => site.client.shell(line)
-  const follow = async (heading: string): Promise<void> => {
-    for (const { command } of guideSteps(heading)) await run(command)
+  const follow = async (heading: string, guide?: string): Promise<void> => {
+    for (const { command } of guideSteps(heading, guide)) await run(command)
   }
   const pods = new Pods(site, namespace)
   /** Reaches a pod under the client Service's name. */
@@ -195,8 +195,13 @@ test('a cluster from the released manifest runs this release, and is converted w
   const { site, run, follow, pods, operate } = await startApi(t, 'default')
   const manifest = site.client.configure('released.yaml', releasedFile('806bf182', 'deploy/kubernetes.yaml'))
   await run(`kubectl create secret generic jwp --from-literal=secret=old && kubectl apply -f ${manifest}`)
+  await follow('Clocks without TLS', 'upgrades')
   await pods.startAll()
   await site.host('jwp-1').shell('jwp pub lamp on --retain -rp 3781')
+  for (const pod of ['jwp-0', 'jwp-1', 'jwp-2'])
+    await eventually(`${pod} does not miss the clock`, async () =>
+      /^jwp_clock_is_lost\S* 0$/m.test(await site.host(pod).shell('curl -fsS localhost:3781/metrics')),
+    )
 
   await follow('In Kubernetes')
   const stoppedAtMs = Date.now()

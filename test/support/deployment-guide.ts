@@ -1,8 +1,8 @@
 import { readPage, stepsOf, type Step } from './walkthrough.js'
 
-/** The commands between a heading of the deployment guide and the next one. */
-export function guideSteps(heading: string): Step[] {
-  const sections = readPage('docs/operate/deployment.md').split(/^##+ /m)
+/** The commands between a heading of a guide and the next one. */
+export function guideSteps(heading: string, guide = 'deployment'): Step[] {
+  const sections = readPage(`docs/operate/${guide}.md`).split(/^##+ /m)
   const steps = stepsOf(sections.find((text) => text.startsWith(`${heading}\n`)) ?? '')
   if (steps.length === 0) throw new Error(`the guide has no commands under "${heading}"`)
   return steps
