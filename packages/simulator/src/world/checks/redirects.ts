@@ -1,8 +1,8 @@
 /**
  * Checks redirects: no client is sent to a server that has been dead for a while, no client with a session is bounced
  * between servers, and once loads are even, a client is redirected only because one has arrived or left. An anonymous
- * plain client, which cannot resume, is redirected only at its login. For a graceful
- * shutdown, the only check is that the target has not been dead or shutting down for a while.
+ * plain client, which cannot resume, is redirected only at its login. For a graceful shutdown, the only check is that
+ * the target has not been dead or shutting down for a while.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -27,6 +27,10 @@ const maxRedirectsDuringCrashes = 5
 const redirectWindowMs = 1_000
 /** A redirect at login waits for the answers of up to three other servers. */
 const atLoginWithinMs = 3 * simulatedTiming.attachTimeoutMs
+
+/** Such a server must move all its clients. `disk-moves.ts` checks that its disk really is slow. */
+const isEmptying = ({ core }: ServerProcess): boolean =>
+  core.drainProgress.isOn || core.status().diskStalled === true
 
 export class Redirects extends Checker implements Observer {
   /** When the last server at this endpoint ended. */
@@ -88,7 +92,7 @@ export class Redirects extends Checker implements Observer {
     if (this.world.serverAt(target) === undefined && !(deadForMs <= limitMs))
       this.#complain(`${server.id} sends ${name} to ${target}, dead for ${Math.round(deadForMs)} ms`)
     const stayedMs = nowMs - (this.#loggedInMs.get(`${server.id} ${client}`) ?? nowMs)
-    if (stayedMs > atLoginWithinMs && !server.core.drainProgress.isOn && this.#isAnonymousAndPlain(name))
+    if (stayedMs > atLoginWithinMs && this.#isAnonymousAndPlain(name) && !isEmptying(server))
       this.#complain(
         `${server.id} moves ${name}, which cannot resume, ${Math.round(stayedMs)} ms after its login`,
       )
