@@ -67,26 +67,6 @@ test("the guide's scheduled backup and restore work under the unit", async (t) =
   t.deepEqual([...(await ownersIn(machine, '/var/lib/own'))], ['7:8'])
 })
 
-test("root's downgrade leaves the folder to the unit's user, and follows no link to root's files", async (t) => {
-  const machine = machineFor(t, 'level: keep\n')
-  await machine.boot()
-  await machine.run('systemctl', 'start', 'jwp-clock', 'jwp-server')
-  await untilServing(machine)
-  await asRoot(machine, 'jwp pub lamp kept --retain -rp 3781; systemctl stop jwp-server')
-  const owners = await ownersIn(machine, data)
-
-  await asRoot(machine, `mkdir /var/secrets; touch /var/secrets/key; ln -s /var/secrets ${data}/aside-1`)
-  await t.throwsAsync(machine.run('jwp', 'downgrade', '--data', data), { message: /aside-1 is a link/ })
-  t.deepEqual([...(await ownersIn(machine, '/var/secrets'))], ['0:0'])
-  await machine.run('rm', `${data}/aside-1`)
-
-  t.regex(await machine.run('jwp', 'downgrade', '--data', data), /converted the history/)
-  t.deepEqual(await ownersIn(machine, data), owners)
-  await machine.run('systemctl', 'start', 'jwp-server')
-  await untilServing(machine)
-  t.regex(await asRoot(machine, 'jwp get lamp -rp 3781'), /kept/)
-})
-
 test('config check as root fails for the files that the unit cannot read', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())

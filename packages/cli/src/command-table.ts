@@ -15,7 +15,6 @@ import ContextCommand from './commands/context.js'
 import DashboardCommand from './commands/dashboard.js'
 import DemoCommand from './commands/demo.js'
 import DoctorCommand from './commands/doctor.js'
-import DowngradeCommand from './commands/downgrade.js'
 import DrainCommand from './commands/drain.js'
 import EtcdCommand from './commands/etcd.js'
 import InitCommand from './commands/init.js'
@@ -86,7 +85,6 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     level: LevelCommand,
     backup: BackupCommand,
     restore: RestoreCommand,
-    downgrade: DowngradeCommand,
   },
   TEST: { demo: DemoCommand, chaos: ChaosCommand, sim: SimCommand },
   SHELL: { context: ContextCommand, completion: CompletionCommand },

@@ -64,7 +64,6 @@ test('every command that talks to a server takes -rh and -rp, and none reads an 
     'completion',
     'config',
     'demo',
-    'downgrade',
     'etcd',
     'init',
     'restore',

@@ -186,13 +186,12 @@ test('imported passwords get scrypt unless they are declared random', async (t) 
   t.is((await cluster.run('users add --from -', chosen)).stderr, 'added 0 users; 40 existed already\n')
 })
 
-test('generated passwords survive a backup, and their data folder cannot be downgraded', async (t) => {
+test('generated passwords survive a backup', async (t) => {
   const cluster = await Cluster.start(t)
   const [user] = addedIn(await cluster.run('users add --from - --json', 'lamp\n'))
   const [file, data] = [join(cluster.jwp.folder, 'backup.jwp'), join(cluster.jwp.folder, 'data')]
   t.is((await cluster.run(`backup ${file}`)).exitCode, 0)
   t.is((await cluster.jwp.run(`restore ${file} --data ${data}`)).exitCode, 0)
-  t.regex((await cluster.jwp.run(`downgrade --data ${data}`)).stderr, /at feature level 7/)
   await cluster.startServer(` --data ${data}`)
   await cluster.logIn(user!)
 })

@@ -1,4 +1,4 @@
-/** The history is converted from and to format 1 whole: after a crash, with a damaged index, and only if there is room. */
+/** The history is migrated from format 1 whole: after a crash, with a damaged index, and only if there is room. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs, {
@@ -20,10 +20,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import { MemoryFiles, type FileWrite } from '@jwp/server/core/internal'
-import { DiskStore } from '#dist/shell/disk/disk-store.js'
+import { ClosedHistory, MemoryFiles, type FileWrite } from '@jwp/server/core/internal'
 import { DiskFiles } from '#dist/shell/disk/history/disk-files.js'
-import { downgradeFolder } from '#dist/shell/disk/history/format-1/downgrade.js'
 import { writeOldHistory } from '#dist/shell/disk/history/format-1/writer.js'
 import { newFolder, openStore, segmentFiles } from './support/history-fixtures.js'
 import {
@@ -196,14 +194,23 @@ for (const [fault, harm] of [
     t.is(store.store.stored, undefined)
   })
 
-const downgrade = (path: string) => downgradeFolder(path, () => undefined)
-
-/** A whole data folder, whose history has format 1. */
-async function oldDataFolder(t: ExecutionContext): Promise<string> {
-  const path = newFolder(t)
-  await (await DiskStore.open({ path, sync: false })).abandon()
-  renameSync(join(await oldFolder(t), 'history'), join(path, 'history'))
-  return path
+/** Takes the steps of the `jwp downgrade` of earlier releases, which may have been interrupted on a user's disk. */
+async function downgrade(path: string): Promise<void> {
+  const inHistory = (...names: string[]): string => join(path, 'history', ...names)
+  const { files } = await openStore(path)
+  const history = new ClosedHistory(files)
+  mkdirSync(inHistory('draft'))
+  await writeOldHistory(await DiskFiles.open(inHistory('draft'), false), history.copy().parts, history.moment)
+  files.close()
+  renameSync(inHistory('draft'), inHistory('downgraded'))
+  for (const name of readdirSync(inHistory()).filter((each) => /^\d+\./.test(each))) {
+    truncateSync(inHistory(name), 0)
+    rmSync(inHistory(name))
+  }
+  renameSync(inHistory('downgraded'), inHistory('moving'))
+  const others = readdirSync(inHistory('moving')).filter((name) => name !== 'data.mdb')
+  for (const name of [...others, 'data.mdb']) renameSync(inHistory('moving', name), inHistory(name))
+  rmSync(inHistory('moving'), { recursive: true })
 }
 
 /** Yields copies of the folder as it is before each rename or removal of the work, and at its end. */
@@ -228,26 +235,25 @@ async function crashesOf(t: ExecutionContext, path: string, work: (path: string)
   return copies
 }
 
-for (const conversion of ['migration', 'downgrade']) {
+for (const [conversion, subfolders] of Object.entries({
+  migration: ['moving', 'format-1'],
+  downgrade: ['draft', 'downgraded', 'moving'],
+})) {
   const crashesIn = async (t: ExecutionContext): Promise<string[]> => {
-    const path = await oldDataFolder(t)
+    const path = await oldFolder(t)
     if (conversion === 'downgrade') await openStore(path)
     return crashesOf(t, path, conversion === 'downgrade' ? downgrade : openStore)
   }
 
-  test.serial(
-    `after a crash at any step of a ${conversion}, a start or a downgrade finds the whole history`,
-    async (t) => {
-      for (const path of await crashesIn(t)) {
-        const other = newFolder(t)
-        cpSync(path, other, { recursive: true })
-        await assertWhole(t, path)
-        await downgrade(other)
-        t.true(existsSync(join(other, 'history', 'data.mdb')))
-        await assertWhole(t, other)
-      }
-    },
-  )
+  test.serial(`after a crash at any step of a ${conversion}, a start finds the whole history`, async (t) => {
+    const paths = await crashesIn(t)
+    for (const name of subfolders)
+      t.true(
+        paths.some((path) => existsSync(join(path, 'history', name))),
+        name,
+      )
+    for (const path of paths) await assertWhole(t, path)
+  })
 
   test.serial(
     `an older release that begins a new history after an interrupted ${conversion} does not cost the earlier one`,
@@ -271,12 +277,20 @@ for (const conversion of ['migration', 'downgrade']) {
   )
 }
 
-test.serial('a history on another disk stays there through a migration and a downgrade', async (t) => {
-  const [path, elsewhere] = [await oldDataFolder(t), join(newFolder(t), 'history')]
+test.serial('a draft that a downgrade has left half written is removed', async (t) => {
+  const path = await oldFolder(t)
+  const draft = join(path, 'history', 'draft')
+  await openStore(path)
+  renameSync(join(await oldFolder(t, 5), 'history'), draft)
+  truncateSync(join(draft, 'data.mdb'), 4_096)
+  await assertWhole(t, path)
+})
+
+test.serial('a history on another disk stays there through a migration', async (t) => {
+  const path = await oldFolder(t)
+  const elsewhere = join(newFolder(t), 'history')
   renameSync(join(path, 'history'), elsewhere)
   symlinkSync(elsewhere, join(path, 'history'))
-  await assertWhole(t, path)
-  t.like(await downgrade(path), { messages: 30 })
   await assertWhole(t, path)
   t.true(lstatSync(join(path, 'history')).isSymbolicLink())
 })

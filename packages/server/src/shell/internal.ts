@@ -2,7 +2,6 @@
 import { checkAccounts } from './accounts/open-accounts.js'
 import { checkOptions } from './options/check-options.js'
 import { dialIdentityOf } from './links/dial-identity.js'
-import type { Downgraded } from './disk/history/format-1/downgrade.js'
 import { rangesFrom } from './port/listen.js'
 import { ServerCertificates } from './port/server-certificates.js'
 import { CannotStart, type ServerProcessOptions } from './options/server-process-options.js'
@@ -25,12 +24,4 @@ export function checkStart(options: ServerProcessOptions): void {
   dialIdentityOf(options)
   void new ServerCertificates(options)
   checkAccounts(options)
-}
-
-/** Converts a stopped server's data folder for releases up to feature level 6. @throws CannotStart */
-export async function downgradeFolder(
-  path: string,
-  onProgress: (bytes: number) => void,
-): Promise<Downgraded> {
-  return (await import('./disk/history/format-1/downgrade.js')).downgradeFolder(path, onProgress)
 }

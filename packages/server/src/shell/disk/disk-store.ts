@@ -114,11 +114,6 @@ export class DiskStore {
     }
   }
 
-  /** The folder's format. */
-  get format(): number {
-    return fact(this.tables, 'format', count) ?? firstFormat
-  }
-
   /**
    * The core's `disk` option. The restored state is returned only once, so that it can be freed as the core replaces
    * it.

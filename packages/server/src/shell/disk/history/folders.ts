@@ -19,10 +19,10 @@ export interface HistoryOptions {
 
 /** A history of format 1, while it is being migrated. */
 export const oldHistoryFolder = join(historyFolder, 'format-1')
-/** What a downgrade is writing. */
-export const draftFolder = join(historyFolder, 'draft')
+/** What a downgrade was writing. Releases of feature levels 7 and 8 had a command that converted back to format 1. */
+const draftFolder = join(historyFolder, 'draft')
 /** The complete result of a downgrade, which replaces the files beside it. */
-export const downgradedFolder = join(historyFolder, 'downgraded')
+const downgradedFolder = join(historyFolder, 'downgraded')
 /** Its files and those beside it are one history of format 1. */
 const movingFolder = join(historyFolder, 'moving')
 const conversionFolders = [movingFolder, oldHistoryFolder, downgradedFolder]
@@ -44,7 +44,7 @@ export async function openFolder({ path, sync }: HistoryOptions, name: string): 
   return DiskFiles.open(join(path, name), sync)
 }
 
-export async function renameFolder({ path, sync }: HistoryOptions, from: string, to: string): Promise<void> {
+async function renameFolder({ path, sync }: HistoryOptions, from: string, to: string): Promise<void> {
   renameSync(join(path, from), join(path, to))
   if (sync) await flushFolder(dirname(join(path, to)))
 }

@@ -122,7 +122,9 @@ async function convert(options: HistoryOptions, isNew: boolean, warn: (info: str
       chunks.finish(topics, old.state, old.moment, formerChunksOf(chunksOf(old), topics.length)),
     )
   }).finally(() => files.close())
-  onProgress(`migrated ${inMebibytes(survey.bytes)} of history; to roll back, run jwp downgrade first`)
+  onProgress(
+    `migrated ${inMebibytes(survey.bytes)} of history; the release that wrote it cannot read the new format`,
+  )
 }
 
 function* chunksOf(old: OldHistory): Generator<StoredChunk['chunk']> {
@@ -224,4 +226,4 @@ const using = <Result>(old: OldHistory, work: (old: OldHistory) => Promise<Resul
     .then(work)
     .finally(() => old.close())
 
-export const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
+const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
