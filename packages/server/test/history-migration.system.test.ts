@@ -22,7 +22,7 @@ import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { ClosedHistory, MemoryFiles, type FileWrite } from '@jwp/server/core/internal'
 import { DiskFiles } from '#dist/shell/disk/history/disk-files.js'
-import { writeOldHistory } from '#dist/shell/disk/history/format-1/writer.js'
+import { writeOldHistory } from './support/old-history-writer.js'
 import { newFolder, openStore, segmentFiles } from './support/history-fixtures.js'
 import {
   bodyOf,

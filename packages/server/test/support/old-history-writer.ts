@@ -1,13 +1,20 @@
 /** Writes a new history folder of format 1. */
 import type { HistoryContents } from '@jwp/server/core'
 import type { Moment } from '@jwp/server/core/internal'
-import { crc32 } from '../../records/checksum.js'
-import type { DiskFiles } from '../disk-files.js'
-import { segmentName } from '../folders.js'
-import { ChunkIndex, emptySegment, factRow, isFullExtent, segmentRow, topicRow } from './chunk-index.js'
-import { IndexTables, type RowChange } from './index-tables.js'
-import { format } from './old-history.js'
-import type { StoredChunk } from './rows.js'
+import { crc32 } from '#dist/shell/disk/records/checksum.js'
+import type { DiskFiles } from '#dist/shell/disk/history/disk-files.js'
+import { segmentName } from '#dist/shell/disk/history/folders.js'
+import {
+  ChunkIndex,
+  emptySegment,
+  factRow,
+  isFullExtent,
+  segmentRow,
+  topicRow,
+} from '#dist/shell/disk/history/format-1/chunk-index.js'
+import { IndexTables, type RowChange } from '#dist/shell/disk/history/format-1/index-tables.js'
+import { format } from '#dist/shell/disk/history/format-1/old-history.js'
+import type { StoredChunk } from '#dist/shell/disk/history/format-1/rows.js'
 
 const segmentBytes = 8_388_608
 
