@@ -16,7 +16,7 @@ import type * as CeilingModule from '../../packages/clock-server/src/shell/ceili
 import type * as RestoreModule from '../../packages/server/src/shell/backup/restore.js'
 import type * as ContactsModule from '../../packages/server/src/shell/runtime-folder/contacts-file.js'
 import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
-import type * as HistoryModule from '../../packages/server/src/shell/disk/history/open-history.js'
+import type * as HistoryModule from '../../packages/server/src/shell/disk/open-history.js'
 import { ChatHistory, numbers, smallLog } from '../support/chat-history.js'
 import { RealCluster } from '../support/real-cluster.js'
 
@@ -26,7 +26,7 @@ const { CeilingFile } = (await shell('clock-server', 'ceiling-file')) as typeof 
 const { checkBackup } = (await shell('server', 'backup/restore')) as typeof RestoreModule
 const { ContactsFile } = (await shell('server', 'runtime-folder/contacts-file')) as typeof ContactsModule
 const { DiskStore } = (await shell('server', 'disk/disk-store')) as typeof StoreModule
-const { openHistory } = (await shell('server', 'disk/history/open-history')) as typeof HistoryModule
+const { openHistory } = (await shell('server', 'disk/open-history')) as typeof HistoryModule
 
 const flips = Number(process.env['JWP_FLIPS'] ?? 3)
 const seed = Number(process.env['JWP_FLIPS_SEED'] ?? 1)

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
-import { openHistory } from '#dist/shell/disk/history/open-history.js'
+import { openHistory } from '#dist/shell/disk/open-history.js'
 import { StoreUnderTest } from './stored-messages.js'
 
 export function newFolder(t: ExecutionContext): string {

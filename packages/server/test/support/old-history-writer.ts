@@ -11,10 +11,10 @@ import {
   isFullExtent,
   segmentRow,
   topicRow,
-} from '#dist/shell/disk/history/format-1/chunk-index.js'
-import { IndexTables, type RowChange } from '#dist/shell/disk/history/format-1/index-tables.js'
-import { format } from '#dist/shell/disk/history/format-1/old-history.js'
-import type { StoredChunk } from '#dist/shell/disk/history/format-1/rows.js'
+} from '#dist/shell/disk/migrations/history-1/chunk-index.js'
+import { IndexTables, type RowChange } from '#dist/shell/disk/migrations/history-1/index-tables.js'
+import { format } from '#dist/shell/disk/migrations/history-1/old-history.js'
+import type { StoredChunk } from '#dist/shell/disk/migrations/history-1/rows.js'
 
 const segmentBytes = 8_388_608
 

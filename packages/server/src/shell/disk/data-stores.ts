@@ -5,7 +5,7 @@ import type { FileWrite } from '@jwp/server/core/internal'
 import { CannotStart } from '../options/server-process-options.js'
 import { DiskStore, type DiskStoreOptions } from './disk-store.js'
 import { describeFault } from './folder/disk-faults.js'
-import { openHistory, reclaimHistory, type OpenHistory } from './history/open-history.js'
+import { openHistory, reclaimHistory, type OpenHistory } from './open-history.js'
 
 const measureEveryMs = 1_000
 

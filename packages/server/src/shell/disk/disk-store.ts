@@ -97,7 +97,7 @@ export class DiskStore {
       if (version === undefined && folder.isInUse) throw new DamagedData('data.mdb contains no server state')
       if (name !== undefined) refuseOtherOwner(path, owner, name)
       if (version === 1) {
-        const { migrate } = await import('./format-1/migrate.js')
+        const { migrate } = await import('./migrations/tables-1/migrate.js')
         await migrate(path, onProgress)
       }
       tables = await openTables(path, { sync })

@@ -15,13 +15,13 @@ import {
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { flushFolderSync } from '@jwp/transport/internal'
-import { CannotStart } from '../../options/server-process-options.js'
-import { whyNoGrowth } from '../folder/data-folder.js'
-import { describeFault } from '../folder/disk-faults.js'
-import { makeJournal } from '../journal/journal.js'
-import { verifyContents } from '../tables/read-state.js'
-import { DamagedData } from '../records/record.js'
-import { openEnvironment, openTables } from '../tables/tables.js'
+import { CannotStart } from '../../../options/server-process-options.js'
+import { whyNoGrowth } from '../../folder/data-folder.js'
+import { describeFault } from '../../folder/disk-faults.js'
+import { makeJournal } from '../../journal/journal.js'
+import { verifyContents } from '../../tables/read-state.js'
+import { DamagedData } from '../../records/record.js'
+import { openEnvironment, openTables } from '../../tables/tables.js'
 import {
   converted,
   matches,

@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClosedHistory, Manifest, UnusableManifest } from '@jwp/server/core/internal'
 import { lockForProcess } from '@jwp/transport'
-import { measureDisk } from '../folder/disk-space.js'
-import { historyFolder, moveAside } from '../folder/set-aside.js'
-import type { DiskFiles } from './disk-files.js'
+import { measureDisk } from './folder/disk-space.js'
+import { historyFolder, moveAside } from './folder/set-aside.js'
+import type { DiskFiles } from './history/disk-files.js'
 import {
   isConverting,
   isFormat1,
@@ -13,7 +13,7 @@ import {
   openFolder,
   settleFolders,
   type HistoryOptions,
-} from './folders.js'
+} from './history/folders.js'
 
 /** The free space that replaying both journal files may need. */
 const startBytes = 16_777_216
@@ -30,7 +30,7 @@ export async function openHistory(options: HistoryOptions): Promise<OpenHistory>
   const warnings: string[] = []
   await settleFolders(options, (info) => warnings.push(info))
   if (isFormat1(join(path, historyFolder)) || existsSync(join(path, oldHistoryFolder))) {
-    const { migrateHistory } = await import('./format-1/migrate.js')
+    const { migrateHistory } = await import('./migrations/history-1/migrate.js')
     await migrateHistory(options, (info) => warnings.push(info))
   }
   const files = await openFolder(options, historyFolder)
@@ -59,7 +59,7 @@ export async function reclaimHistory(options: HistoryOptions): Promise<void> {
   const unlock = lockForProcess(join(options.path, 'server'))
   try {
     if (isFormat1(folder))
-      return await (await import('./format-1/migrate.js')).reclaimOldHistory(folder, options.sync)
+      return await (await import('./migrations/history-1/migrate.js')).reclaimOldHistory(folder, options.sync)
     const files = await openFolder(options, historyFolder)
     try {
       for (const write of new ClosedHistory(files).reclaim()) await files.write(write)

@@ -17,7 +17,7 @@ import {
   type LogEntry,
   type PendingEntry,
 } from '@jwp/protocol'
-import { DamagedData, decodeRecord } from '../records/record.js'
+import { DamagedData, decodeRecord } from '../../records/record.js'
 
 /** Indexed by the number that format 1 stores. */
 const kinds: readonly EntryKind[] = [

@@ -17,7 +17,7 @@ import {
   type PendingEntry,
 } from '@jwp/protocol'
 import type { Database, RootDatabase } from 'lmdb'
-import { DamagedData, decodeBlock, encodeBlock, encodeRecord } from '../records/record.js'
+import { DamagedData, decodeBlock, encodeBlock, encodeRecord } from '../../records/record.js'
 import { decodeLogBlock, decodeQueueBlock } from './blocks.js'
 
 export const targetFormat = 5

@@ -27,8 +27,8 @@ import {
   openFolder,
   segmentName,
   type HistoryOptions,
-} from '../folders.js'
-import type { DiskFiles } from '../disk-files.js'
+} from '../../history/folders.js'
+import type { DiskFiles } from '../../history/disk-files.js'
 import { checkIndex, markerFiles } from './index-check.js'
 import { OldHistory } from './old-history.js'
 import type { StoredChunk } from './rows.js'
