@@ -16,4 +16,4 @@ export {
   type ImportedChunk,
 } from './broker/history/storage/chunk-import.js'
 export { ClosedHistory } from './broker/history/storage/closed-history.js'
-export { formerChunksOf } from './broker/history/storage/former-chunks.js'
+export type { ChunkSize, FormerChunks } from './broker/history/storage/former-chunks.js'

@@ -3,7 +3,7 @@ import type { HistoryContents } from '@jwp/server/core'
 import type { Moment } from '@jwp/server/core/internal'
 import { crc32 } from '#dist/shell/disk/records/checksum.js'
 import type { DiskFiles } from '#dist/shell/disk/history/disk-files.js'
-import { segmentName } from '#dist/shell/disk/history/folders.js'
+import { segmentName } from '#dist/shell/disk/migrations/history-1/conversion-folders.js'
 import {
   ChunkIndex,
   emptySegment,

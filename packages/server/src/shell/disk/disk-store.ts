@@ -16,6 +16,7 @@ import { describeFault } from './folder/disk-faults.js'
 import { Eraser } from './erasure/eraser.js'
 import { Journal, makeJournal, readJournal } from './journal/journal.js'
 import { checkFile } from './lmdb/lmdb-file.js'
+import { migrateTables, oldTablesFormat } from './migrations/index.js'
 import { fact, identify, readContents, type FolderContents } from './tables/read-state.js'
 import { DamagedData, encodeRecord, isDamage } from './records/record.js'
 import {
@@ -89,17 +90,14 @@ export class DiskStore {
       // Load LMDB while waiting for the check.
       await Promise.all([check(path), import('lmdb')])
       const { format: version, owner } = await identify(path)
-      if (version !== undefined && version !== 1 && !isReadable(version))
+      if (version !== undefined && version !== oldTablesFormat && !isReadable(version))
         throw new CannotStart(
           'data',
-          `${path} was written by another version of JWP (its format is ${version}, this one reads 1 and ${firstFormat} to ${newestFormat}): start that version, or give --data another folder`,
+          `${path} was written by another version of JWP (its format is ${version}, this one reads ${oldTablesFormat} and ${firstFormat} to ${newestFormat}): start that version, or give --data another folder`,
         )
       if (version === undefined && folder.isInUse) throw new DamagedData('data.mdb contains no server state')
       if (name !== undefined) refuseOtherOwner(path, owner, name)
-      if (version === 1) {
-        const { migrate } = await import('./migrations/tables-1/migrate.js')
-        await migrate(path, onProgress)
-      }
+      if (version === oldTablesFormat) await migrateTables(path, onProgress)
       tables = await openTables(path, { sync })
       tables.digests.verify()
       let contents = readContents(tables)

@@ -1,19 +1,12 @@
-/** Opens `DATA/history`, and migrates it from format 1. An unusable one is set aside: other servers have copies. */
-import { existsSync } from 'node:fs'
+/** Opens `DATA/history`, and migrates an old format. An unusable one is set aside: other servers have copies. */
 import { join } from 'node:path'
 import { ClosedHistory, Manifest, UnusableManifest } from '@jwp/server/core/internal'
 import { lockForProcess } from '@jwp/transport'
 import { measureDisk } from './folder/disk-space.js'
 import { historyFolder, moveAside } from './folder/set-aside.js'
 import type { DiskFiles } from './history/disk-files.js'
-import {
-  isConverting,
-  isFormat1,
-  oldHistoryFolder,
-  openFolder,
-  settleFolders,
-  type HistoryOptions,
-} from './history/folders.js'
+import { openFolder, type HistoryOptions } from './history/folders.js'
+import { migrateHistory, needsHistoryMigration, reclaimBeforeMigration } from './migrations/index.js'
 
 /** The free space that replaying both journal files may need. */
 const startBytes = 16_777_216
@@ -28,11 +21,7 @@ export interface OpenHistory {
 export async function openHistory(options: HistoryOptions): Promise<OpenHistory> {
   const { path } = options
   const warnings: string[] = []
-  await settleFolders(options, (info) => warnings.push(info))
-  if (isFormat1(join(path, historyFolder)) || existsSync(join(path, oldHistoryFolder))) {
-    const { migrateHistory } = await import('./migrations/history-1/migrate.js')
-    await migrateHistory(options, (info) => warnings.push(info))
-  }
+  await migrateHistory(options, (info) => warnings.push(info))
   const files = await openFolder(options, historyFolder)
   try {
     await files.flush(new Manifest(files).names)
@@ -55,11 +44,10 @@ export async function openHistory(options: HistoryOptions): Promise<OpenHistory>
 export async function reclaimHistory(options: HistoryOptions): Promise<void> {
   const folder = join(options.path, historyFolder)
   const { freeBytes = Infinity } = (await measureDisk(folder)) ?? {}
-  if (freeBytes >= startBytes || isConverting(options)) return
+  if (freeBytes >= startBytes) return
   const unlock = lockForProcess(join(options.path, 'server'))
   try {
-    if (isFormat1(folder))
-      return await (await import('./migrations/history-1/migrate.js')).reclaimOldHistory(folder, options.sync)
+    if (needsHistoryMigration(options)) return await reclaimBeforeMigration(options)
     const files = await openFolder(options, historyFolder)
     try {
       for (const write of new ClosedHistory(files).reclaim()) await files.write(write)

@@ -8,7 +8,6 @@ import { statSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import {
   ChunkImport,
-  formerChunksOf,
   MemoryFiles,
   UnusableManifest,
   type ByteRange,
@@ -24,11 +23,11 @@ import {
   isSegment,
   makeWayForMigration,
   oldHistoryFolder,
-  openFolder,
   segmentName,
-  type HistoryOptions,
-} from '../../history/folders.js'
+} from './conversion-folders.js'
 import type { DiskFiles } from '../../history/disk-files.js'
+import { openFolder, type HistoryOptions } from '../../history/folders.js'
+import { formerChunksOf } from './former-chunks.js'
 import { checkIndex, markerFiles } from './index-check.js'
 import { OldHistory } from './old-history.js'
 import type { StoredChunk } from './rows.js'
@@ -51,7 +50,7 @@ interface Survey {
 }
 
 /** @throws CannotStart or a system error */
-export async function migrateHistory(options: HistoryOptions, warn: (info: string) => void): Promise<void> {
+export async function migrate(options: HistoryOptions, warn: (info: string) => void): Promise<void> {
   const { path } = options
   const isNew = isFormat1(join(path, historyFolder))
   try {

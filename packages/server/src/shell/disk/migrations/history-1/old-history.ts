@@ -5,7 +5,7 @@ import { isSameBatch, type ImportedChunk, type Moment } from '@jwp/server/core/i
 import { crc32 } from '../../records/checksum.js'
 import { DamagedData } from '../../records/record.js'
 import { DiskFiles } from '../../history/disk-files.js'
-import { isSegment, segmentName } from '../../history/folders.js'
+import { isSegment, segmentName } from './conversion-folders.js'
 import { checkIndex } from './index-check.js'
 import { ChunkIndex } from './chunk-index.js'
 import { IndexTables } from './index-tables.js'
