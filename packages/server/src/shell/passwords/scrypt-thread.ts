@@ -1,2 +1,0 @@
-/** An empty module, kept so that imports of `@jwp/server/scrypt-thread` written for earlier releases still resolve. */
-export {}
