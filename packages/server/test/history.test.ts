@@ -1,9 +1,7 @@
 /** What a server keeps beyond its log, as pages and replays show it. */
 import test, { type ExecutionContext } from 'ava'
 import { filterMatches, Random } from '@jwp/protocol'
-import { MemoryHistoryStore, type Chunk } from '@jwp/server/core'
-import { ClosedHistory } from '@jwp/server/core/internal'
-import { StoreFiles } from '#dist/core/broker/history/storage/store-files.js'
+import { ClosedHistory, MemoryFiles } from '@jwp/server/core/internal'
 import { LoneCore } from './support/lone-core.js'
 import type { CoreOptions } from './support/make-core.js'
 import type { Line } from './support/server-under-test.js'
@@ -20,15 +18,15 @@ function has(t: ExecutionContext, actual: object, expected: object, message?: st
 }
 
 /** @param store puts the history on a disk */
-function server(limits: CoreOptions['limits'] = {}, store?: MemoryHistoryStore) {
+function server(limits: CoreOptions['limits'] = {}, store?: MemoryFiles) {
   const core = new LoneCore(
     {
       limits: { retentionBytes: 20_000, ...limits },
       timing: { clientSilenceMs: 100 * dayMs },
-      ...(store && { disk: { history: store } }),
+      ...(store && { disk: { historyFiles: store } }),
     },
     (effect) => {
-      if (effect.type !== 'store-history') return []
+      if (effect.type !== 'write-history') return []
       store!.write(effect.write)
       return [{ type: 'history-stored' }]
     },
@@ -75,14 +73,14 @@ function server(limits: CoreOptions['limits'] = {}, store?: MemoryHistoryStore) 
   }
 }
 
-const opened = (store: MemoryHistoryStore) => new ClosedHistory(new StoreFiles(store))
+const opened = (store: MemoryFiles) => new ClosedHistory(store)
 const times = (count: number, topic: string) => Array.from({ length: count }, () => topic)
 const month = { does: 'set', limits: { ageMs: 30 * dayMs } }
 
 for (const [seed, count] of [3, 20, 700].entries())
   test(`pages and replays return every match once, in order, among ${count} topics`, (t) => {
     const random = new Random(seed)
-    const s = server({}, seed % 2 === 0 ? new MemoryHistoryStore() : undefined)
+    const s = server({}, seed % 2 === 0 ? new MemoryFiles() : undefined)
     s.change('#', month)
     const startMs: number[] = []
     while (s.topics.length < 3_000) {
@@ -165,7 +163,7 @@ test("a retention policy's message count limit applies exactly to each topic, in
 })
 
 test("a policy's byte limit holds for its topics together", (t) => {
-  const store = new MemoryHistoryStore()
+  const store = new MemoryFiles()
   const s = server({}, store)
   s.change('cam/#', { does: 'set', limits: { bytes: 200_000 } })
   for (let k = 0; k < 20; k++) s.publish([...times(20, 'cam/1'), ...times(20, 'cam/2')], 1_000)
@@ -176,7 +174,7 @@ test("a policy's byte limit holds for its topics together", (t) => {
 })
 
 test('a clock that jumps ahead expires nothing early, and ages survive a restart', (t) => {
-  const store = new MemoryHistoryStore()
+  const store = new MemoryFiles()
   const s = server({}, store)
   s.change('room', { does: 'set', limits: { ageMs: 60_000 } })
   s.publish(times(3, 'room'))
@@ -194,7 +192,7 @@ test('a clock that jumps ahead expires nothing early, and ages survive a restart
 })
 
 test('a purge deletes matching messages from the log and the store, and no later ones', (t) => {
-  const store = new MemoryHistoryStore()
+  const store = new MemoryFiles()
   const s = server({}, store)
   s.change('#', month)
   s.publish(['a', 'b'])
@@ -205,28 +203,11 @@ test('a purge deletes matching messages from the log and the store, and no later
   has(t, s.page('a'), { numbers: [103], gap: undefined })
   t.deepEqual(s.replay('a', { last: 9 }), { numbers: [103], isShort: false })
   t.deepEqual(s.page('b').numbers, [1])
-  const text = Buffer.concat(store.contents().map(([, content]) => content)).toString()
+  const text = Buffer.concat(Array.from(store.list().keys(), (name) => store.contentOf(name))).toString()
   t.deepEqual(
     [0, 1].map((n) => text.includes(`"n":${n},`)),
     [false, true],
   )
-})
-
-test("a program's own HistoryStore keeps the messages that an earlier release has put there as chunks", (t) => {
-  const first = server()
-  first.change('#', month)
-  for (const topic of ['a', 'b', 'a']) first.publish(times(30, topic), 1_000)
-  const store = new MemoryHistoryStore()
-  const contents = first.core.core.historyInMemory()!
-  store.write({ ...contents, remove: [] })
-  const { core } = server({}, store)
-  core.pass(1_000)
-  const countsIn = ({ add }: typeof contents) =>
-    ['a', 'b'].map((name) => add.reduce((sum, [{ topic, count }]) => sum + (topic === name ? count : 0), 0))
-  t.true(countsIn(contents).every((count) => count >= 30))
-  t.deepEqual([...store.ofTopic('a', 0)], [])
-  t.true([...store.topics()].every(([topic]) => topic.startsWith('$file/')))
-  t.like(opened(store).state.coverage, [{ from: 0 }])
 })
 
 test('a slow subscriber is not sent messages that were purged while they waited in the log', (t) => {
@@ -239,10 +220,9 @@ test('a slow subscriber is not sent messages that were purged while they waited 
 })
 
 test('damaged messages that no other server can supply are reported as a gap, and other messages are still read', (t) => {
-  const store = new (class extends MemoryHistoryStore {
-    override read(chunk: Chunk) {
-      const content = super.read(chunk)
-      if (typeof content === 'string') return content
+  const store = new (class extends MemoryFiles {
+    override read(name: string, offset: number, length: number): Uint8Array {
+      const content = super.read(name, offset, length)
       return Buffer.from(
         Buffer.from(content)
           .toString('latin1')
@@ -318,13 +298,16 @@ test('a history request with a forged cursor fails, and later requests still wor
 })
 
 test("a message that is being moved from the log to the history counts only once towards its retention policy's limit", (t) => {
-  const store = new MemoryHistoryStore()
+  const store = new MemoryFiles()
   const disk = { isStalled: false }
-  const core = new LoneCore({ limits: { retentionBytes: 20_000 }, disk: { history: store } }, (effect) => {
-    if (effect.type !== 'store-history' || disk.isStalled) return []
-    store.write(effect.write)
-    return [{ type: 'history-stored' }]
-  })
+  const core = new LoneCore(
+    { limits: { retentionBytes: 20_000 }, disk: { historyFiles: store } },
+    (effect) => {
+      if (effect.type !== 'write-history' || disk.isStalled) return []
+      store.write(effect.write)
+      return [{ type: 'history-stored' }]
+    },
+  )
   const say = core.connect()
   const change = { filter: 'a', by: 'test', does: 'set', limits: { messages: 45 } }
   core.turn({ type: 'change-retention', request: 1, change: change as never })

@@ -47,15 +47,7 @@ export type { BusyTopic, BusyTopics } from './broker/monitoring/busy-topics.js'
 export type { LoadReport } from './broker/monitoring/load-report.js'
 export type { Passage, TraceWish, TraceWord } from './broker/monitoring/trace-records.js'
 export type { SlowReader } from './broker/monitoring/load-report.js'
-export { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
-export type {
-  Batch,
-  Chunk,
-  HistoryContents,
-  HistoryStore,
-  HistoryWrite,
-  TopicRecord,
-} from './broker/history/values/chunk-store.js'
+export type { Batch, Chunk, HistoryContents, TopicRecord } from './broker/history/values/chunk-store.js'
 export { expirySecondsOf, storedMessagesOf } from './protocols/mqtt/messages.js'
 export * as mqtt from './protocols/mqtt/packets.js'
 export type { MessageBatch } from './broker/common/stream-event.js'

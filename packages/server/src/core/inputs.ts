@@ -113,8 +113,6 @@ export type ServerInput =
   /** Changes up to this number are persisted. Only with `disk`. */
   | { readonly type: 'stored'; readonly number: number }
   | { readonly type: 'history-stored' }
-  /** The history's store was lost, and is now empty. This also ends a write in progress. */
-  | { readonly type: 'history-replaced' }
   /** The history's store cannot read these chunks, so the core checks all that it has stored. */
   | { readonly type: 'history-damaged'; readonly chunks: readonly Chunk[] }
   /** A write has failed, and so will all later ones. `info` says why. */

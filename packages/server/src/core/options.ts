@@ -2,7 +2,6 @@
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection } from '@jwp/protocol/options'
 import type { HistoryFiles } from './broker/history/segments/files.js'
-import type { HistoryStore } from './broker/history/values/chunk-store.js'
 import type { LogCacheLimits, LogStore } from './replication/log/log-store.js'
 import type { StoredState } from './replication/log/store-change.js'
 import { serverOptions } from './flags/server-options.js'
@@ -21,9 +20,7 @@ export interface ServerOptions extends CoreOptions {
         /** Serves the stored log, which `restored.runs` then omits. Absent: the whole log stays in memory. */
         readonly log?: LogStore
         readonly logCache?: LogCacheLimits
-        /** The history's store, changed only through `store-history` effects. Absent: the history stays in memory. */
-        readonly history?: HistoryStore
-        /** Internal, and takes precedence over `history`: the history's files, changed through `write-history`. */
+        /** The history's files, changed only through `write-history` effects. Absent: the history stays in memory. */
         readonly historyFiles?: HistoryFiles
       }
     | undefined

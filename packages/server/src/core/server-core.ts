@@ -29,8 +29,6 @@ import type { LoadReport } from './broker/monitoring/load-report.js'
 import type { Queries } from './broker/monitoring/queries.js'
 import type { Command } from './broker/common/commands.js'
 import { contentsOf } from './broker/history/storage/chunk-export.js'
-import { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
-import { StoreFiles } from './broker/history/storage/store-files.js'
 import type { HistoryContents } from './broker/history/values/chunk-store.js'
 import { valid } from './broker/common/invalid-command.js'
 import type { SessionReports, SessionSelection } from './broker/mqtt-sessions/session-reports.js'
@@ -208,10 +206,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   /** For a backup: the history of a server without a disk, as of now. Undefined if it has no messages. */
   historyInMemory(): HistoryContents | undefined {
     const { storedHistory, lossLedger } = this.#components
-    const { files } = storedHistory
-    const isInMemory =
-      files instanceof StoreFiles ? files.store instanceof MemoryHistoryStore : files.isVolatile
-    const copy = isInMemory === true ? storedHistory.copy(lossLedger.status) : undefined
+    const copy = storedHistory.files.isVolatile === true ? storedHistory.copy(lossLedger.status) : undefined
     return copy && contentsOf(copy)
   }
 
@@ -323,8 +318,6 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return components.persistence.stored(input.number)
       case 'history-stored':
         return components.storedHistory.written()
-      case 'history-replaced':
-        return components.storedHistory.reopen()
       case 'history-damaged':
         return components.storedHistory.store.scrubSoon()
       case 'store-failed':

@@ -84,8 +84,6 @@ export function execute(effect: ServerEffect, handlers: EffectHandlers): void {
       return handlers.disk!.log.store(effect.change)
     case 'write-history':
       return handlers.disk!.writeHistory(effect.write)
-    case 'store-history':
-      throw new Error('this shell gives the core no HistoryStore')
     case 'report':
       return handlers.report(effect)
     case 'stop':

@@ -457,8 +457,6 @@ export class ServerProcess implements Listener {
         return
       case 'store':
         return this.options.disk?.write(effect.change)
-      case 'store-history':
-        throw new Error('the simulator gives the core no HistoryStore')
       case 'write-history':
         return this.options.disk?.writeHistory(effect.write)
       case 'client-refused':

@@ -12,13 +12,10 @@ import { DroppedPublishers } from './gaps/dropped-publishers.js'
 import { Losses } from './gaps/losses.js'
 import type { HistoryFiles } from './segments/files.js'
 import { MemoryFiles } from './segments/memory-files.js'
-import type { HistoryStore } from './values/chunk-store.js'
-import { StoreFiles } from './storage/store-files.js'
 import type { StorageParts } from './storage/parts.js'
 
-/** Where the history is kept. With neither, it stays in memory. */
+/** Where the history is kept. Without files, it stays in memory. */
 export interface HistoryDisk {
-  readonly history?: HistoryStore
   readonly historyFiles?: HistoryFiles
 }
 
@@ -27,8 +24,8 @@ type Needs = Omit<StorageParts, 'storedHistory' | 'logTopics'> & {
 }
 
 export function createHistory(needs: Needs) {
-  const { policies, log, outbox, historyDisk: { history: store, historyFiles } = {} } = needs
-  const files = historyFiles ?? (store === undefined ? new MemoryFiles(true) : new StoreFiles(store))
+  const { policies, log, outbox, historyDisk } = needs
+  const files = historyDisk?.historyFiles ?? new MemoryFiles(true)
   const storedHistory = new StoredHistory(
     files,
     policies,

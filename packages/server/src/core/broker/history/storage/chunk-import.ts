@@ -1,4 +1,4 @@
-/** Fills a store from chunks: those of a backup, of format 1, or of another program's `HistoryStore`. */
+/** Fills a store from chunks: those of a backup, or of format 1. */
 import { MalformedBytes } from '@jwp/protocol'
 import type { FileWrite, HistoryFiles, Moment } from '../segments/files.js'
 import type { Damaged } from '../segments/segment.js'

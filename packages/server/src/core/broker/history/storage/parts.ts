@@ -8,14 +8,12 @@ import type { TableParts } from '../../mqtt-sessions/parts.js'
 import type { PendingFilter } from '../../mqtt-sessions/rows.js'
 import type { Purges } from '../../retention/purges.js'
 import type { FileWrite } from '../segments/files.js'
-import type { HistoryWrite } from '../values/chunk-store.js'
 
-/** Only one write runs at a time. The shell answers with `history-stored`, `history-replaced` or `store-failed`. */
-export type HistoryEffect =
-  /** For `disk.history`. */
-  | { readonly type: 'store-history'; readonly write: HistoryWrite }
-  /** For `disk.historyFiles`. */
-  | { readonly type: 'write-history'; readonly write: FileWrite }
+/** Only one write runs at a time. The shell answers with `history-stored` or `store-failed`. */
+export interface HistoryEffect {
+  readonly type: 'write-history'
+  readonly write: FileWrite
+}
 
 export interface RulesNeeds extends Pick<
   TableParts,

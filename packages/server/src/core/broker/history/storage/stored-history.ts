@@ -18,7 +18,6 @@ import { MessageAges } from '../values/message-ages.js'
 import { union, within, without, type Range } from '../values/ranges.js'
 import type { FormerChunks } from './former-chunks.js'
 import type { HistoryState } from './state.js'
-import { StoreFiles } from './store-files.js'
 import { TopicRows } from './topic-rows.js'
 
 /** Thrown when a scan has met damage, or its messages have moved. It must be opened again. */
@@ -43,17 +42,15 @@ export class StoredHistory {
   readonly damage: Damage
   readonly skips = new Skips()
   readonly ends: Ends = { index: 0, upTo: new Map(), former: undefined }
-  store: SegmentStore
-  matches = new RecentMatches()
+  readonly store: SegmentStore
+  readonly matches = new RecentMatches()
   /** A lower bound of the time between the previous process's last write and the opening of the store. */
   readonly downtimeMs: number
   /** The write in progress removes messages that ACLs or bans rejected when a partition healed. */
   isScreening = false
   /** The pending or running write includes history copied from another server. */
   isImporting = false
-  /**
-   * Changes when history from other servers becomes readable, again when it is written, and when the store is replaced.
-   */
+  /** Changes when history from other servers becomes readable, and again when it is written. */
   imports = 0
   /** The ranges found to be damaged since the server started. */
   damagedRanges: readonly Range[] = []
@@ -72,7 +69,7 @@ export class StoredHistory {
     readonly files: HistoryFiles,
     policies: Pick<Policies, 'all' | 'covering' | 'of'>,
     private readonly warn: (info: string) => void = () => undefined,
-    private readonly onDamage: () => void = () => undefined,
+    onDamage: () => void = () => undefined,
   ) {
     this.store = new SegmentStore(files, this.topics)
     this.store.segments.onDamage = onDamage
@@ -125,9 +122,9 @@ export class StoredHistory {
     return end
   }
 
-  /** Whether a write is in progress or the store is lost. No message may be added or removed while this is true. */
+  /** Whether a write is in progress. No message may be added or removed while this is true. */
   get isWriting(): boolean {
-    return this.#writing !== undefined || this.#isLost
+    return this.#writing !== undefined
   }
 
   get hasChanged(): boolean {
@@ -210,7 +207,7 @@ export class StoredHistory {
 
   /** @throws ScanInterrupted if a scan that began with this `layout` may have missed messages */
   assertUnchanged(layout: number): void {
-    if (this.layout !== layout || this.#isLost) throw new ScanInterrupted()
+    if (this.layout !== layout) throw new ScanInterrupted()
   }
 
   /** Passes on the store's warnings, and marks the damage that it has found as missing, so that it is fetched again. */
@@ -228,21 +225,6 @@ export class StoredHistory {
       this.damagedRanges = union(without(this.damagedRanges, this.#coverage), [range])
       this.warn(`the history of log entries ${range.from + 1} to ${range.to} is damaged`)
     }
-  }
-
-  /** A program has replaced its `HistoryStore` by a repaired or an empty one. What that lacks is fetched again. */
-  reopen(): void {
-    if (this.files instanceof StoreFiles) this.files.load()
-    this.#interruptions = this.layout + 1
-    this.topics.clear()
-    this.matches = new RecentMatches()
-    this.store = new SegmentStore(this.files, this.topics)
-    this.store.segments.onDamage = this.onDamage
-    this.#coverage = (this.store.stored?.state as HistoryState | undefined)?.coverage ?? []
-    this.damage.rows = []
-    this.imports++
-    this.#staged = []
-    this.#writing = undefined
   }
 
   /** The history as of now, including the write in progress. Undefined if it has no messages. */
@@ -265,7 +247,6 @@ export class StoredHistory {
   written(): void {
     if (this.#fillsHole) this.revise()
     if (this.#writing?.length) this.#coverage = union(this.#coverage, this.#writing)
-    if (this.files instanceof StoreFiles) this.files.written()
     this.store.written()
     this.#writing = undefined
     this.isScreening = false
@@ -276,9 +257,5 @@ export class StoredHistory {
   /** The write in progress changes existing history, rather than only appending. */
   get #fillsHole(): boolean {
     return this.#writing?.some(({ from }) => this.#coverage.some(({ to }) => to > from)) === true
-  }
-
-  get #isLost(): boolean {
-    return this.files instanceof StoreFiles && this.files.store.isLost === true
   }
 }

@@ -9,7 +9,10 @@ import { between, coarsened, inPairs, type Interval } from '../values/intervals.
 import { intervalsOf, type Loss } from '../values/lost-topics.js'
 import { TopicBloomFilter, bloomKeysOf } from '../../common/topic-bloom-filter.js'
 import type { Selection } from '../values/scan.js'
-import type { HistoryWrite, TopicRecord } from '../values/chunk-store.js'
+import type { TopicRecord } from '../values/chunk-store.js'
+
+/** Without a record, the topic's stored one is deleted. */
+type TopicChange = readonly [topic: string, TopicRecord | undefined]
 
 export interface TopicRow {
   /** Empty for broadcasts. */
@@ -242,13 +245,6 @@ export class TopicRows implements TopicTable {
     this.withRemovals.delete(row)
   }
 
-  /** Empties the table after the store was replaced, without recording changes to write. */
-  clear(): void {
-    for (const row of this.all.values()) this.#close(row)
-    for (const rows of [this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
-    this.bytes = this.count = this.filled = this.heapBytes = 0
-  }
-
   /**
    * After a log truncation, caps the recorded indexes of removed messages at `end`, since other entries will reuse the
    * later indexes.
@@ -261,8 +257,8 @@ export class TopicRows implements TopicTable {
     }
   }
 
-  takeChanges(needsRecords: boolean): HistoryWrite['topics'] {
-    const changes: HistoryWrite['topics'][number][] = []
+  takeChanges(needsRecords: boolean): TopicChange[] {
+    const changes: TopicChange[] = []
     for (const row of this.#changed) {
       const isEmpty = row.count === 0 && row.removedTimestamp === 0
       if (needsRecords) changes.push([row.topic, isEmpty ? undefined : recordOf(row)])

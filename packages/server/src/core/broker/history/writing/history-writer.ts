@@ -12,7 +12,6 @@ import { Expiry, type ExpiryNeeds } from '../eviction/expiry.js'
 import type { Losses } from '../gaps/losses.js'
 import { skippedTopicsAt } from '../loss/skipped-topics.js'
 import type { MessageCounts } from '../scanning/message-counts.js'
-import { StoreFiles } from '../storage/store-files.js'
 import { PendingFilters } from '../eviction/pending-filters.js'
 import { PendingSessions } from '../eviction/pending-sessions.js'
 import { PendingUsers } from '../eviction/pending-users.js'
@@ -186,8 +185,6 @@ export class HistoryWriter implements LogProjection {
     this.#storedLosses = lossLedger.revision
     this.#storedAge = storedHistory.ages.newest
     this.#nextAgesMs = time.nowMs + storeAgesEveryMs
-    if (files instanceof StoreFiles)
-      return outbox.push({ type: 'store-history', write: files.translate(write) })
     if (!(files instanceof MemoryFiles && files.isVolatile))
       return outbox.push({ type: 'write-history', write })
     files.write(write)
