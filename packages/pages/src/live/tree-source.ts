@@ -3,6 +3,7 @@
  * header.
  */
 import type { TreeChange } from '@jwp/protocol'
+import { createParser } from 'eventsource-parser'
 import { errorOf, headers, post } from './http.js'
 
 export interface Listener {
@@ -63,19 +64,18 @@ async function read(
   const reader = body
     .pipeThrough(new TextDecoderStream() as ReadableWritablePair<string, Uint8Array>)
     .getReader()
-  let text = ''
   let isWhole = true
+  const parser = createParser({
+    onEvent({ event, data }) {
+      if (event === 'may') listener.onMay((JSON.parse(data) as { act: boolean }).act)
+      else listener.onChange(JSON.parse(data) as TreeChange, isWhole)
+      isWhole = event === 'may'
+    },
+  })
   for (;;) {
     const { value, done } = await reader.read()
     if (done) return
     onActivity()
-    const events = (text + value).split('\n\n')
-    text = events.pop() ?? ''
-    for (const event of events) {
-      const data: unknown = JSON.parse(/(?:^|\n)data: ([^\n]*)/.exec(event)?.[1] ?? 'null')
-      if (event.startsWith('event: may')) listener.onMay((data as { act: boolean }).act)
-      else if (data !== null) listener.onChange(data as TreeChange, isWhole)
-      isWhole = event.startsWith('event: may')
-    }
+    parser.feed(value)
   }
 }

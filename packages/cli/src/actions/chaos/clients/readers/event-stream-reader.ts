@@ -1,7 +1,7 @@
 /** Reads `/events` as an EventSource behind a load balancer does: it keeps only its last id, and tries the servers in turn. */
 import { get } from 'node:http'
-import { createInterface } from 'node:readline'
 import type { Endpoint } from '@jwp/protocol'
+import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { keyOf, type Receipt, type ReceiverRecord } from '../../../../shared/workload/delivery-audit.js'
 
 const retryMs = 100
@@ -58,24 +58,22 @@ export class EventStreamReader {
     request.on('error', () => undefined)
     request.on('close', () => setTimeout(() => this.#connect(onId), retryMs).unref())
     request.on('response', (response) => {
-      let fields: string[] = []
-      const lines = createInterface({ input: response }).on('error', () => undefined)
-      lines.on('line', (line) => {
-        if (request.destroyed) return
-        if (line !== '') return void fields.push(line)
-        this.#dispatch(fields)
-        fields = []
-        if (this.#lastId !== undefined) onId()
+      const parser = createParser({
+        onId: (id) => {
+          this.#lastId = id
+          onId()
+        },
+        onEvent: (message) => this.#receive(message),
+      })
+      response.setEncoding('utf8').on('error', () => undefined)
+      response.on('data', (text: string) => {
+        if (!request.destroyed) parser.feed(text)
       })
     })
   }
 
-  #dispatch(fields: readonly string[]): void {
-    const valueOf = (name: string): string | undefined =>
-      fields.find((field) => field.startsWith(`${name}: `))?.slice(name.length + 2)
-    this.#lastId = valueOf('id') ?? this.#lastId
-    const data = valueOf('data')
-    if (data === undefined || valueOf('event') !== undefined) return
+  #receive({ event, data }: EventSourceMessage): void {
+    if (event !== undefined) return
     const { activity } = JSON.parse(data) as { activity: { from: string; number: number } }
     this.#received.push({ publisher: activity.from, number: activity.number, atMs: performance.now() })
   }
