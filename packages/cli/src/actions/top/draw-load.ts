@@ -1,6 +1,6 @@
 /** The screen of `jwp top`. */
 import { visibleText } from '@jwp/protocol'
-import { cutText } from '../../shared/terminal/cut-text.js'
+import cliTruncate from 'cli-truncate'
 import { fitSections, type Section } from '../../shared/terminal/fit-sections.js'
 import { plain, type Palette } from '../../shared/terminal/palette.js'
 import { counted, grouped, short } from '../../shared/terminal/readable-numbers.js'
@@ -28,7 +28,7 @@ const columns: readonly Column[] = [
   {
     title: 'SERVER',
     show: ({ name, role }) =>
-      `${cutText(visibleText(name), longestName)}${role === 'child' ? '' : role === 'root' ? '*' : '?'}`,
+      `${cliTruncate(visibleText(name), longestName)}${role === 'child' ? '' : role === 'root' ? '*' : '?'}`,
     amount: undefined,
   },
   { title: 'CLIENTS', show: ({ clients }) => short(clients), amount: ({ clients }) => clients },
@@ -72,7 +72,7 @@ export function drawLoad(load: ClusterLoad, sortedBy: SortKey, screen: Screen): 
   const lines = fitSections(sections, screen.rows - summary.length - 1)
   const heads = new Set(sections.flatMap(({ head }) => head))
   return [...summary, '', ...lines].map((line, k) => {
-    const cut = cutText(line, screen.columns)
+    const cut = screen.columns === Infinity ? line : cliTruncate(line, screen.columns)
     return k === 0 || heads.has(line) ? palette('bold', cut) : cut
   })
 }

@@ -1,7 +1,7 @@
 /** The table of `jwp topics`. */
 import type { MessageReport, TopicReport } from '@jwp/protocol/internal'
 import { duration } from '@jwp/protocol/options'
-import { cutText } from '../../shared/terminal/cut-text.js'
+import cliTruncate from 'cli-truncate'
 import { fittedTable, type Column } from '../../shared/terminal/fitted-table.js'
 import { payloadText } from '../../shared/terminal/payload-text.js'
 import { ageOf, amountOf, counted, grouped } from '../../shared/terminal/readable-numbers.js'
@@ -25,8 +25,12 @@ export function drawTopics(topics: readonly TopicReport[], nowMs: number, width:
       show: ({ retained }) => payloadOf(retained),
       shorten: ({ retained }, room) => payloadOf(retained, room),
     },
-    { title: 'POLICY', show: policyOf, shorten: (row, room) => cutText(policyOf(row), room) },
-    { title: 'SUBSCRIBERS', show: subscribersOf, shorten: (row, room) => cutText(subscribersOf(row), room) },
+    { title: 'POLICY', show: policyOf, shorten: (row, room) => cliTruncate(policyOf(row), room) },
+    {
+      title: 'SUBSCRIBERS',
+      show: subscribersOf,
+      shorten: (row, room) => cliTruncate(subscribersOf(row), room),
+    },
   ]
   return fittedTable(columns, topics, width)
 }

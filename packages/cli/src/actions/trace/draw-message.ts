@@ -1,6 +1,6 @@
 /** Formats a traced message as a headline and a table of its steps, with a timeline if the terminal is wide enough. */
 import { visibleText } from '@jwp/protocol'
-import { cutText } from '../../shared/terminal/cut-text.js'
+import cliTruncate from 'cli-truncate'
 import { plain, type Palette } from '../../shared/terminal/palette.js'
 import { counted, grouped } from '../../shared/terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../../shared/terminal/text-columns.js'
@@ -34,7 +34,7 @@ export function drawMessage(message: TracedMessage, columns: number, palette: Pa
     headline(message, palette),
     ...(activity === undefined
       ? []
-      : [`${indent}${cutText(visibleText(activity), columns - indent.length)}`]),
+      : [`${indent}${cliTruncate(visibleText(activity), columns - indent.length)}`]),
     ...textColumns(rows, palette).map((line) => indent + line),
     ...missing.map((name) => `${indent}${palette('yellow', `no report from ${visibleText(name)}`)}`),
   ]

@@ -1,7 +1,7 @@
 /** A table that fits a terminal, by shortening its widest columns of text. */
 import stringWidth from 'string-width'
 import { visibleText } from '@jwp/protocol'
-import { cutMiddle } from './cut-text.js'
+import cliTruncate from 'cli-truncate'
 import { plain } from './palette.js'
 import { columnGap, textColumns, type Cell } from './text-columns.js'
 
@@ -12,7 +12,7 @@ export interface Column<Row> {
   readonly isNumber?: boolean
   /** The column is never narrower than this. A table that is still too wide wraps. */
   readonly minWidth?: number
-  /** Shortens a cell. By default an ellipsis replaces its middle. */
+  /** Shortens a cell. By default an ellipsis replaces its middle, since ids and topics often differ only at the end. */
   readonly shorten?: (row: Row, width: number) => string
 }
 
@@ -41,7 +41,9 @@ export function fittedTable<Row>(
       const [text, room] = [line[k]!, widths[k]!]
       const isTooWide = stringWidth(text) > room
       return {
-        text: isTooWide ? (shorten?.(rows[at - 1]!, room) ?? cutMiddle(text, room)) : text,
+        text: isTooWide
+          ? (shorten?.(rows[at - 1]!, room) ?? cliTruncate(text, room, { position: 'middle' }))
+          : text,
         align: isNumber === true ? 'right' : 'left',
       }
     }),

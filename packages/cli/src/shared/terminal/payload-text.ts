@@ -1,6 +1,6 @@
 import { visibleText } from '@jwp/protocol'
 import type { PayloadPreview } from '@jwp/protocol/internal'
-import { cutText } from './cut-text.js'
+import cliTruncate from 'cli-truncate'
 import { amountOf } from './readable-numbers.js'
 
 const minShownColumns = 8
@@ -9,8 +9,8 @@ const minShownColumns = 8
 export function payloadText({ bytes, encoding, data, isTruncated }: PayloadPreview, columns: number): string {
   if (bytes === 0) return '(empty)'
   const text = encoding === 'hex' ? `0x${data}` : visibleText(data)
-  if (encoding === 'text' && !isTruncated && cutText(text, columns) === text) return text
+  if (encoding === 'text' && !isTruncated && cliTruncate(text, columns) === text) return text
   const size = ` (${amountOf(bytes, 'bytes')})`
   const suffix = columns - size.length < minShownColumns ? '' : size
-  return cutText(isTruncated ? `${text}…` : text, columns - suffix.length) + suffix
+  return cliTruncate(isTruncated ? `${text}…` : text, columns - suffix.length) + suffix
 }
