@@ -1,4 +1,4 @@
-/** `openBrowser` with stand-ins for the system's opener, such as xdg-open. */
+/** `openBrowser` with stand-ins for the browser, or on macOS for the system's opener. */
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -10,24 +10,25 @@ test.serial(
   'openBrowser does not wait for an opener that keeps running, and detects a failing or missing one',
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-opener-'))
-    const path = process.env['PATH']
-    const opener = join(folder, process.platform === 'darwin' ? 'open' : 'xdg-open')
+    const environment = process.env
+    const opener = join(folder, 'open')
     const pid = join(folder, 'pid')
     t.teardown(() => {
-      process.env['PATH'] = path
+      process.env = environment
       rmSync(folder, { recursive: true, force: true })
     })
-    process.env['PATH'] = folder
+    // Without a desktop's variables, xdg-open starts only the program that BROWSER names.
+    process.env = { PATH: folder, BROWSER: opener }
     t.false(await openBrowser('http://localhost:1/'))
 
     const becomes = (script: string): void => {
       writeFileSync(opener, `#!/bin/sh\n${script}\n`)
       chmodSync(opener, 0o755)
     }
+    process.env['PATH'] = [folder, environment['PATH']].join(delimiter)
     becomes('exit 3')
     t.false(await openBrowser('http://localhost:1/'))
 
-    process.env['PATH'] = [folder, path].join(delimiter)
     becomes(`echo $$ >${pid}; exec sleep 600`)
     t.true(await openBrowser('http://localhost:1/'))
     const browser = await eventually('it runs', () =>
