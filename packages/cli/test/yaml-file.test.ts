@@ -22,11 +22,15 @@ test('YAML files are read in every encoding and line ending that editors use', (
     `${sample}\x1a`,
     `---\n${sample.trimEnd()}`,
     utf16(`\ufeff${sample}`),
-    utf16(sample),
     utf16(`\ufeff${sample}`).swap16(),
     '{\n\t"name": "caf\\u00e9",\n\t"list": [0123, "no"],\n}\n',
   ]
   for (const file of files) t.deepEqual(parsed(file), expected)
+})
+
+test('a YAML file in UTF-16 without a byte order mark is rejected with its cause', (t) => {
+  for (const file of [Buffer.from(sample, 'utf16le'), Buffer.from(sample, 'utf16le').swap16()])
+    t.throws(() => parsed(file), { message: /line 1: .*UTF-16 without a byte order mark/ })
 })
 
 test('a legacy encoding is accepted in a YAML comment, and rejected in a value', (t) => {

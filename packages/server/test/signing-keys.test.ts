@@ -110,7 +110,8 @@ test('every key in a key file is accepted, however the file was saved', async (t
   const jwks = JSON.stringify({ keys: all.map(({ jwk }) => jwk) }, null, 2)
   for (const text of [pem, jwks]) {
     const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`
-    for (const content of [text, windows, Buffer.from(windows, 'utf16le'), text.replace(/^/gm, '  ')]) {
+    const utf16 = Buffer.from(windows, 'utf16le')
+    for (const content of [text, windows, utf16, Buffer.from(utf16).swap16(), text.replace(/^/gm, '  ')]) {
       const { read } = readerAt(newFile(t, content))
       for (const key of all) t.is(await read(key.sign()), 'ann')
     }

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createInterface } from 'node:readline'
 import { Transform, type Readable } from 'node:stream'
+import { getBOMEncoding, TextDecoder } from '@exodus/bytes/encoding-lite.js'
 
 /** A decoded line, or an invalid one. `whyNot` completes the sentence "line N is …". */
 export type InputLine = { readonly text: string } | { readonly whyNot: string; readonly latin1: string }
@@ -31,28 +32,30 @@ export async function* inputLines(input: Readable, stop: AbortSignal): AsyncGene
 
 /** Converts UTF-16 to UTF-8, and passes anything else through. A broken character becomes an invalid byte. */
 function fromUtf16(): Transform {
-  let order: 'big' | 'little' | 'none' | undefined
-  let rest = Buffer.alloc(0)
+  let decode: ((bytes: Buffer, stream: boolean) => Buffer) | undefined
+  let head = Buffer.alloc(0)
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {
-      const bytes = order === 'none' ? chunk : Buffer.concat([rest, chunk])
-      if (bytes[0] !== 0xfe && bytes[0] !== 0xff) order ??= 'none'
-      if (bytes.length > 1)
-        order ??= { fffe: 'little' as const, feff: 'big' as const }[bytes.toString('hex', 0, 2)] ?? 'none'
-      let end = order === 'none' ? bytes.length : bytes.length & ~1
-      const isHighSurrogate = ((bytes[order === 'big' ? end - 2 : end - 1] ?? 0) & 0xfc) === 0xd8
-      if (order !== 'none' && isHighSurrogate) end -= 2
-      rest = Buffer.from(bytes.subarray(end))
-      if (order === 'none') return done(null, bytes)
-      const units = order === 'big' ? bytes.subarray(0, end).swap16() : bytes.subarray(0, end)
-      const parts = units.toString('utf16le').split(/\p{Surrogate}/u)
-      done(
-        null,
-        Buffer.concat(parts.flatMap((part, k) => [...(k === 0 ? [] : [invalid]), Buffer.from(part)])),
-      )
+      if (decode !== undefined) return done(null, decode(chunk, true))
+      head = Buffer.concat([head, chunk])
+      // A chunk may end inside the mark.
+      if (head.length < markBytes) return done()
+      decode = decoderFor(head)
+      done(null, decode(head, true))
     },
-    flush: (done) => done(null, rest.length > 0 ? invalid : undefined),
+    flush: (done) => done(null, decode === undefined ? head : decode(Buffer.alloc(0), false)),
   })
 }
 
+function decoderFor(head: Buffer): (bytes: Buffer, stream: boolean) => Buffer {
+  const encoding = getBOMEncoding(head) ?? 'utf-8'
+  if (encoding === 'utf-8') return (bytes) => bytes
+  const decoder = new TextDecoder(encoding, { ignoreBOM: true })
+  return (bytes, stream) => {
+    const parts = decoder.decode(bytes, { stream }).split('\ufffd')
+    return Buffer.concat(parts.flatMap((part, k) => [...(k === 0 ? [] : [invalid]), Buffer.from(part)]))
+  }
+}
+
+const markBytes = 2
 const invalid = Buffer.of(0xff)

@@ -1,5 +1,6 @@
 /** Reads a text file as editors and shells save it, and reports mistakes in it by line. */
 import { closeSync, openSync, readSync } from 'node:fs'
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { oddSpaceIn } from '@jwp/protocol/internal'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
@@ -62,6 +63,14 @@ export function interpretText<Result>(
   const lines = text.split('\n', limits.lines + 2)
   if (lines.length - (lines.at(-1) === '' ? 1 : 0) > limits.lines)
     throw failureAt(path, limits.lines + 1, `the file has more than ${limits.lines} lines`)
+  const binaryAt = lines.findIndex((line) => line.includes('\0'))
+  if (binaryAt !== -1)
+    throw failureAt(
+      path,
+      binaryAt + 1,
+      'the file is binary, or UTF-16 without a byte order mark',
+      'save it as UTF-8',
+    )
   try {
     return interpret(text)
   } catch (error) {
@@ -69,13 +78,9 @@ export function interpretText<Result>(
   }
 }
 
-/** UTF-16 is recognised by its byte order mark, or by the zero byte in the first character. */
+/** UTF-8, or the UTF-16 that a byte order mark names. */
 function decode(bytes: Uint8Array): string {
-  const [first, second] = bytes
-  const isLittleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0)
-  const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== undefined)
-  const swapped = isBigEndian ? Buffer.from(bytes.subarray(0, bytes.length & ~1)).swap16() : bytes
-  const text = new TextDecoder(isLittleEndian || isBigEndian ? 'utf-16le' : 'utf-8').decode(swapped)
+  const text = legacyHookDecode(bytes)
   // DOS tools end a file with Ctrl-Z.
   return (text.endsWith('\x1a') ? text.slice(0, -1) : text).replace(/^\ufeff+/, '').replace(/\r\n?/g, '\n')
 }

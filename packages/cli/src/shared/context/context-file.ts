@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { CliFailure } from '../failure/cli-failure.js'
 
 /** Values by flag name. */
@@ -34,8 +35,7 @@ export function readContexts(): Contexts {
     )
   let value: unknown
   try {
-    const bytes = readFileSync(path)
-    const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
+    const text = legacyHookDecode(readFileSync(path))
     value = text.trim() === '' ? { contexts: {} } : JSON.parse(text)
   } catch (error) {
     const { code, message, path: where } = error as NodeJS.ErrnoException

@@ -1,5 +1,6 @@
 /** Reads a secret from a file that no other user may read. */
 import { accessSync, closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { maxTokenBytes } from '@jwp/protocol'
 import { CliFailure } from '../failure/cli-failure.js'
 
@@ -17,7 +18,7 @@ export function readSecretFile(path: string): string {
     exposed: `the secret file ${path} is accessible to other users`,
     unreadable: (why) => invalidFile(`cannot read the secret file ${path}: ${why}`),
   })
-  const text = textOf(bytes)
+  const text = legacyHookDecode(bytes)
   const end = text.search(/[\r\n]/)
   const secret = end === -1 ? text : text.slice(0, end)
   if (secret === '') throw invalidFile(`the first line of ${path} is empty: expected a secret`)
@@ -64,10 +65,6 @@ function modeAdvice(path: string): string {
       : `chmod o-rwx,g-wx ${path} as its owner; if it is on a read-only mount, ${atMount}`
   }
 }
-
-/** Decodes UTF-8, or the UTF-16 that Windows PowerShell writes, and drops any byte order mark. */
-const textOf = (bytes: Buffer): string =>
-  new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes)
 
 /** A pipe (`--secret-file <(pass jwp)`) may hand out its line in pieces. */
 function readUpTo(file: number, limit: number): Buffer {

@@ -1,6 +1,7 @@
 /** `--client-ca`: reads the file, and keeps its CAs apart from the cluster's. */
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
 import type { ServerInputOf } from '@jwp/server/core'
 import { CannotStart, type ServerProcessOptions } from '../options/server-process-options.js'
@@ -24,8 +25,7 @@ export function openClientCa({
 
 /** PEM in UTF-8 or UTF-16, or one certificate in DER. @throws Error that says what is wrong */
 export function authoritiesIn(file: Buffer): X509Certificate[] {
-  // PEM is ASCII, so this decodes UTF-16 of either byte order.
-  const text = file.toString('latin1').replaceAll('\0', '')
+  const text = legacyHookDecode(file)
   const count = text.split('-BEGIN CERTIFICATE-').length - 1
   let authorities: X509Certificate[]
   try {

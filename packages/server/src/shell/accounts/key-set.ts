@@ -16,11 +16,6 @@ export function keySetFrom(text: string): KeySet {
   return trimmed.startsWith('{') ? keysInJson(trimmed) : keysInPem(trimmed)
 }
 
-/** PowerShell's `>` writes UTF-16. */
-export function textOfKeyFile(bytes: Buffer): string {
-  return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8')
-}
-
 function keysInJson(text: string): KeySet {
   const json = JSON.parse(text) as { keys?: unknown; kty?: unknown }
   const keys = json.kty === undefined ? json.keys : [json]

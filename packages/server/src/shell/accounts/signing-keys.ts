@@ -4,8 +4,9 @@
  */
 import { readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { secretUrl } from '@jwp/protocol/options'
-import { keySetFrom, textOfKeyFile, type KeySet } from './key-set.js'
+import { keySetFrom, type KeySet } from './key-set.js'
 import { requestText } from './request-text.js'
 
 export interface SigningKeysOptions {
@@ -48,11 +49,11 @@ export class SigningKeys {
       this.#source = urlSource(location, timeoutMs)
       return
     }
-    const text = textOfKeyFile(readFileSync(location))
+    const text = legacyHookDecode(readFileSync(location))
     this.#take(text)
     // Reload only regular files. The path may be a pipe, which can be read only once.
     const load = statSync(location).isFile()
-      ? async () => textOfKeyFile(await readFile(location))
+      ? async () => legacyHookDecode(await readFile(location))
       : () => Promise.resolve(text)
     this.#source = { load, maxAgeMs: 1_000, reloadEveryMs: 0 }
   }
