@@ -5,8 +5,11 @@ import { open } from 'node:fs/promises'
 /** Windows flushes only handles that may write, and other systems open directories only for reading. */
 const flags = process.platform === 'win32' ? 'r+' : 'r'
 
-/** How Windows and some network file systems report that they lack the operation. None of these is a failed write. */
-const unsupported: readonly unknown[] = ['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']
+/**
+ * How Windows and some network file systems report that they lack the operation, and the error for a folder that may be
+ * written but not read. None of these is a failed write.
+ */
+const unsupported: readonly unknown[] = ['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP', 'EACCES']
 
 export async function flushFolder(path: string): Promise<void> {
   try {

@@ -8,7 +8,7 @@ import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { isTimestamp, type Timestamp } from '@jwp/protocol'
 import { makeFolder } from '@jwp/transport'
-import { replaceFile } from './replace-file.js'
+import { replaceFile } from '@jwp/transport/internal'
 
 export class CeilingFileError extends Error {
   constructor(

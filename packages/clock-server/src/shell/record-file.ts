@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { clusterRecordShape, type ClusterRecord } from '@jwp/protocol/internal'
+import { replaceFile } from '@jwp/transport/internal'
 import { CeilingFileError } from './ceiling-file.js'
 import type { RecordStore, StoredRecord } from './record-keeper.js'
-import { replaceFile } from './replace-file.js'
 
 const checksumOf = (record: unknown): number => crc32(JSON.stringify(record))
 

@@ -3,11 +3,12 @@
  * backup under the final name.
  */
 import { createWriteStream } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkBackup, describeFault, NoBackup } from '@jwp/server'
+import { installDraft } from '@jwp/transport/internal'
 import {
   operatorTarget,
   type OperatorTarget,
@@ -57,7 +58,7 @@ export async function runBackup(
       () => output.bytesWritten,
       checkBackup(draft),
     )
-    await rename(draft, file)
+    await installDraft(draft, file)
     const what = [
       counted(about.names, 'name'),
       counted(about.retainedTopics, 'retained topic'),

@@ -1,12 +1,13 @@
 /** `jwp etcd prepare`: holds back an empty etcd member until it may start (see `empty-member.ts`). */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { createServer, request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { replaceFileSync } from '@jwp/transport/internal'
 import { stringify } from 'yaml'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { print } from '../../shared/terminal/print.js'
@@ -34,8 +35,7 @@ export async function prepareMember(path: string): Promise<void> {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
     const settings = { ...member.settings, 'initial-cluster-state': state }
-    writeFileSync(`${file}.new`, stringify(settings, { version: '1.1' }), { flush: true })
-    renameSync(`${file}.new`, file)
+    replaceFileSync(file, stringify(settings, { version: '1.1' }), { mode: 0o666 })
   } catch (error) {
     throw CliFailure.failed(`cannot write ${file}: ${(error as Error).message}`, undefined, error)
   }

@@ -1,7 +1,8 @@
 /** The folder of `jwp init`. Files are collected first, so that a refused run changes nothing. */
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { replaceFileSync } from '@jwp/transport/internal'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import type { Layout } from './layout.js'
 
@@ -100,10 +101,7 @@ export class ClusterFolder {
   #replace(name: string, text: string, mode: number): void {
     const path = this.pathOf(name)
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    const draft = this.pathOf('.draft')
-    rmSync(draft, { force: true })
-    writeFileSync(draft, text, { mode, flush: true })
-    renameSync(draft, path)
+    replaceFileSync(path, text, { mode, draft: this.pathOf('.draft') })
   }
 
   #parse(text: string): ClusterRecord {

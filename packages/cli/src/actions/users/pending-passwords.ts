@@ -3,20 +3,10 @@
  * them, so that an interrupted `jwp users add --from` leaves no account whose password nobody knows.
  */
 import { randomUUID } from 'node:crypto'
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { replaceFileSync } from '@jwp/transport/internal'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 
 export interface UserPassword {
@@ -68,28 +58,14 @@ export function keepPending(server: string, users: readonly UserPassword[]): Pen
   const path = join(folder, `${randomUUID()}.json`)
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
-    writeFileSync(`${path}.part`, JSON.stringify({ server, users }), { mode: 0o600, flush: true })
-    renameSync(`${path}.part`, path)
-    syncFolder(folder)
+    replaceFileSync(path, JSON.stringify({ server, users }))
   } catch (error) {
-    if (existsSync(`${path}.part`)) rmSync(`${path}.part`)
     throw CliFailure.failed(
       `cannot keep the generated passwords in ${folder}, so nobody was added: ${(error as Error).message}`,
       'set XDG_STATE_HOME to a folder that you can write to',
     )
   }
   return { path, server, users }
-}
-
-function syncFolder(folder: string): void {
-  // Windows cannot open a folder.
-  if (process.platform === 'win32') return
-  const file = openSync(folder, 'r')
-  try {
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
 }
 
 export const dropPending = ({ path }: PendingPasswords): void => rmSync(path, { force: true })

@@ -58,10 +58,8 @@ export function readContexts(): Contexts {
  * @throws CliFailure
  */
 export async function changeContexts(change: (saved: Contexts) => Contexts): Promise<Contexts> {
-  const [{ LockedByProcess, lockForProcess, makeFolder }, { writePrivateJson }] = await Promise.all([
-    import('@jwp/transport'),
-    import('@jwp/server/internal'),
-  ])
+  const { LockedByProcess, lockForProcess, makeFolder } = await import('@jwp/transport')
+  const { replaceFileSync } = await import('@jwp/transport/internal')
   const path = contextsPath()
   for (const untilMs = performance.now() + lockWithinMs; ; await sleep(20)) {
     let unlock: (() => void) | undefined
@@ -69,7 +67,7 @@ export async function changeContexts(change: (saved: Contexts) => Contexts): Pro
       makeFolder(dirname(path), 0o700)
       unlock = lockForProcess(path)
       const saved = readContexts()
-      writePrivateJson(existsSync(path) ? realpathSync(path) : path, change(saved))
+      replaceFileSync(existsSync(path) ? realpathSync(path) : path, JSON.stringify(change(saved)))
       return saved
     } catch (error) {
       if (error instanceof CliFailure) throw error

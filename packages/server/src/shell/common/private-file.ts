@@ -1,19 +1,10 @@
 /** Small files that only their owner may read, replaced in one step so that no reader ever sees half of one. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
+import { replaceFileSync } from '@jwp/transport/internal'
 
+/** It does not flush, because a running server writes these files and must not wait for a busy disk. */
 export function writePrivateJson(path: string, value: unknown): void {
-  const draft = `${path}.${process.pid}.tmp`
-  try {
-    writeFileSync(draft, JSON.stringify(value), { mode: 0o600 })
-    renameSync(draft, path)
-  } catch (error) {
-    try {
-      removeFile(draft)
-    } catch {
-      // Ignore a failed clean-up, so that the write error is the one thrown.
-    }
-    throw error
-  }
+  replaceFileSync(path, JSON.stringify(value), { draft: `${path}.${process.pid}.tmp`, flush: false })
 }
 
 /** Returns undefined if the file is missing, unreadable or not valid JSON. */

@@ -3,17 +3,9 @@
  * LMDB file is empty or missing, the stage distinguishes a server that was killed during its first start from lost
  * data.
  */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  statSync,
-  writeSync,
-} from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { replaceFileSync } from '@jwp/transport/internal'
 import { DamagedFolder } from './damaged-folder.js'
 
 export const stageFile = 'folder.json'
@@ -47,13 +39,5 @@ export function stageOf(path: string): FolderStage | undefined {
 }
 
 export function writeStage(path: string, stage: FolderStage): void {
-  const draft = join(path, `${stageFile}.new`)
-  const file = openSync(draft, 'w', 0o600)
-  try {
-    writeSync(file, JSON.stringify({ stage }))
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
-  renameSync(draft, join(path, stageFile))
+  replaceFileSync(join(path, stageFile), JSON.stringify({ stage }))
 }
