@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { CliFailure } from '../failure/cli-failure.js'
 
 /** Values by flag name. */
@@ -34,8 +35,7 @@ export function readContexts(): Contexts {
     )
   let value: unknown
   try {
-    const bytes = readFileSync(path)
-    const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
+    const text = legacyHookDecode(readFileSync(path))
     value = text.trim() === '' ? { contexts: {} } : JSON.parse(text)
   } catch (error) {
     const { code, message, path: where } = error as NodeJS.ErrnoException
@@ -58,10 +58,8 @@ export function readContexts(): Contexts {
  * @throws CliFailure
  */
 export async function changeContexts(change: (saved: Contexts) => Contexts): Promise<Contexts> {
-  const [{ LockedByProcess, lockForProcess, makeFolder }, { writePrivateJson }] = await Promise.all([
-    import('@jwp/transport'),
-    import('@jwp/server/internal'),
-  ])
+  const { LockedByProcess, lockForProcess, makeFolder } = await import('@jwp/transport')
+  const { replaceFileSync } = await import('@jwp/transport/internal')
   const path = contextsPath()
   for (const untilMs = performance.now() + lockWithinMs; ; await sleep(20)) {
     let unlock: (() => void) | undefined
@@ -69,7 +67,7 @@ export async function changeContexts(change: (saved: Contexts) => Contexts): Pro
       makeFolder(dirname(path), 0o700)
       unlock = lockForProcess(path)
       const saved = readContexts()
-      writePrivateJson(existsSync(path) ? realpathSync(path) : path, change(saved))
+      replaceFileSync(existsSync(path) ? realpathSync(path) : path, JSON.stringify(change(saved)))
       return saved
     } catch (error) {
       if (error instanceof CliFailure) throw error

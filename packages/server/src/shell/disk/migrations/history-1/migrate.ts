@@ -8,7 +8,6 @@ import { statSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import {
   ChunkImport,
-  formerChunksOf,
   MemoryFiles,
   UnusableManifest,
   type ByteRange,
@@ -24,11 +23,11 @@ import {
   isSegment,
   makeWayForMigration,
   oldHistoryFolder,
-  openFolder,
   segmentName,
-  type HistoryOptions,
-} from '../folders.js'
-import type { DiskFiles } from '../disk-files.js'
+} from './conversion-folders.js'
+import type { DiskFiles } from '../../history/disk-files.js'
+import { openFolder, type HistoryOptions } from '../../history/folders.js'
+import { formerChunksOf } from './former-chunks.js'
 import { checkIndex, markerFiles } from './index-check.js'
 import { OldHistory } from './old-history.js'
 import type { StoredChunk } from './rows.js'
@@ -51,7 +50,7 @@ interface Survey {
 }
 
 /** @throws CannotStart or a system error */
-export async function migrateHistory(options: HistoryOptions, warn: (info: string) => void): Promise<void> {
+export async function migrate(options: HistoryOptions, warn: (info: string) => void): Promise<void> {
   const { path } = options
   const isNew = isFormat1(join(path, historyFolder))
   try {
@@ -122,7 +121,9 @@ async function convert(options: HistoryOptions, isNew: boolean, warn: (info: str
       chunks.finish(topics, old.state, old.moment, formerChunksOf(chunksOf(old), topics.length)),
     )
   }).finally(() => files.close())
-  onProgress(`migrated ${inMebibytes(survey.bytes)} of history; to roll back, run jwp downgrade first`)
+  onProgress(
+    `migrated ${inMebibytes(survey.bytes)} of history; the release that wrote it cannot read the new format`,
+  )
 }
 
 function* chunksOf(old: OldHistory): Generator<StoredChunk['chunk']> {
@@ -224,4 +225,4 @@ const using = <Result>(old: OldHistory, work: (old: OldHistory) => Promise<Resul
     .then(work)
     .finally(() => old.close())
 
-export const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
+const inMebibytes = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`
