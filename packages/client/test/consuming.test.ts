@@ -11,8 +11,17 @@ const timeout = { command: 'CONSUME_FAILED', id: 1, code: 'unavailable', info: '
 /** A core whose consumer has joined as membership 1. Each step returns what concerns the consumer. */
 function joined() {
   const core = new ClientCore({
-    ...{ seeds: [{ hostname: 'a', port: 1 }], username: 'anonymous', secret: undefined, ackLevel: 'logged' },
-    ...{ presence: false, seed: 1, limits: defaultClientLimits, holder: 'test' },
+    seeds: [{ hostname: 'a', port: 1 }],
+    username: 'anonymous',
+    secret: undefined,
+    ackLevel: 'logged',
+    presence: false,
+    broadcasts: true,
+    device: undefined,
+    window: undefined,
+    seed: 1,
+    limits: defaultClientLimits,
+    holder: 'test',
   })
   let nowMs = 0
   const shown = (effect: ClientEffect): unknown[] => {

@@ -23,7 +23,6 @@ export * from './modified-utf8.js'
 export { nodeAlarmClock, steadyUnixMs } from './node-time.js'
 export { openSocket, type SocketOutcome } from './open-socket.js'
 export * from './parse-json.js'
-export * from './compat.js'
 export {
   certificateOf,
   setCertificate,

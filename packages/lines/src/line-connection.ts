@@ -293,16 +293,6 @@ export class LineConnection implements TurnReader {
     this.#dispatch()
   }
 
-  /** @deprecated Use `pause`. */
-  hold(): void {
-    this.pause()
-  }
-
-  /** @deprecated Use `resume`. */
-  release(): void {
-    this.resume()
-  }
-
   /** Sends what was written, then ends. What still comes in is thrown away; only `onOver` is called afterwards. */
   close(): void {
     if (this.#closed) return

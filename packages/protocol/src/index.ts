@@ -39,12 +39,11 @@ export * from './audit.js'
 export * from './byte-reader.js'
 export * from './client-line.js'
 export * from './clock-messages.js'
-export * from './compat.js'
 export * from './contested.js'
 export * from './deadline-alarm.js'
 export * from './devices.js'
 export * from './entry.js'
-export { packBlock, unpackBlock } from './entry-block.js'
+export { packBlock, packLog, packPending, unpackBlock, unpackLog, unpackPending } from './entry-block.js'
 export * from './entry-run.js'
 export * from './finished-line.js'
 export * from './groups.js'
@@ -74,6 +73,8 @@ export * from './versions.js'
 export * from './clock-wire.js'
 export {
   type WireMessage,
+  fromWire,
+  toWire,
   versionSpoken,
   whatAClockSays,
   MessageFromClock,

@@ -47,8 +47,6 @@ export interface LinkLimits {
    * memory.
    */
   readonly unauthenticatedFrameBytes: number
-  /** @deprecated Use `unauthenticatedFrameBytes`. */
-  readonly strangerFrameBytes?: number
   /** Frames are split above this, in bytes. Far below `maxFrameBytes`, since sizes are estimates. */
   readonly frameTargetBytes: number
   /**

@@ -7,31 +7,13 @@ import { FrameSplitter } from './frame-splitter.js'
 import type { Link, LinkLimits } from './link.js'
 import { MalformedFrame } from './message-pack-guard.js'
 
-const defaultUnauthenticatedFrameBytes = 1_048_576
-
-export const defaultLinkLimits: Required<LinkLimits> = {
+export const defaultLinkLimits: LinkLimits = {
   maxFrameBytes,
-  unauthenticatedFrameBytes: defaultUnauthenticatedFrameBytes,
-  strangerFrameBytes: defaultUnauthenticatedFrameBytes,
+  unauthenticatedFrameBytes: 1_048_576,
   frameTargetBytes: maxFrameBytes / 8,
   highWaterBytes: 4_194_304,
   handshakeTimeoutMs: 10_000,
   lingerMs: 1_000,
-}
-
-/**
- * `strangerFrameBytes` is the deprecated name of `unauthenticatedFrameBytes`. A copy of the defaults contains both, so
- * use whichever differs from its default.
- */
-function unauthenticatedFrameBytesOf(limits: {
-  unauthenticatedFrameBytes?: number
-  strangerFrameBytes?: number
-}): number {
-  const given = [limits.unauthenticatedFrameBytes, limits.strangerFrameBytes]
-  return (
-    given.find((bytes) => bytes !== undefined && bytes !== defaultUnauthenticatedFrameBytes) ??
-    defaultUnauthenticatedFrameBytes
-  )
 }
 
 export class NetLink implements Link {
@@ -54,7 +36,7 @@ export class NetLink implements Link {
   constructor(socket: Socket, limits: LinkLimits) {
     this.#socket = socket
     this.#limits = limits
-    this.#splitter = new FrameSplitter(unauthenticatedFrameBytesOf(limits))
+    this.#splitter = new FrameSplitter(limits.unauthenticatedFrameBytes)
     this.remoteHost = hostOf(socket)
     socket.setNoDelay(true)
     socket.removeAllListeners('readable')

@@ -22,22 +22,15 @@ import { loadFileAddon } from './file-addon.js'
 import { liveOwnerOf } from './pid-file.js'
 
 export class LockedByProcess extends Error {
-  readonly holder: string
-  /** @deprecated Use `holder`: the process may be in another container or on another machine. NaN: unknown. */
-  readonly pid: number
-
   /**
-   * @param holder a description such as `process 17`, or a process id
+   * @param holder a description such as `process 17`
    * @param path the lock file
    */
   constructor(
-    holder: string | number,
+    readonly holder: string,
     readonly path: string,
   ) {
-    const description = typeof holder === 'number' ? `process ${holder}` : holder
-    super(`${description} holds ${path}`)
-    this.holder = description
-    this.pid = Number(/^process (\d+)/.exec(description)?.[1])
+    super(`${holder} holds ${path}`)
   }
 }
 

@@ -73,11 +73,6 @@ export class Relay {
     for (const connection of this.#connections) if (isChosen(connection.from)) connection.destroy()
   }
 
-  /** @deprecated Use `dropConnections`. */
-  hangUp(isChosen?: (from: string) => boolean): void {
-    this.dropConnections(isChosen)
-  }
-
   close(): void {
     this.refuse()
     this.dropConnections()

@@ -127,9 +127,6 @@ export type ClientEffect =
   /** Stop reading from the current connection. The next connection starts unpaused. */
   | { readonly type: 'pause' }
   | { readonly type: 'resume' }
-  /** Deprecated names of `pause` and `resume`, for drivers written against release fe26327. */
-  | { readonly type: 'hold' }
-  | { readonly type: 'release' }
   /**
    * `bytes` is the length of the message's line. `subscription` is set if only that subscription gets the message, as
    * in a replay.

@@ -221,18 +221,6 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   /** @internal Code that awaits the connection gets a turn to listen before the first broadcast is handed out. */
   pauseForOneTurn(): void {
     this.#readers.awaitFirst()
-    this.#pauseOneTurn()
-  }
-
-  /**
-   * Delivers no broadcast until the next turn of the event loop.
-   * @deprecated `connect` does this itself, and buffers broadcasts for the first reader.
-   */
-  holdForOneTurn(): void {
-    this.#pauseOneTurn()
-  }
-
-  #pauseOneTurn(): void {
     const holder = {}
     this.#backpressure.set(holder, true)
     afterThisTurn(() => this.#backpressure.set(holder, false))

@@ -181,11 +181,6 @@ export class Leadership {
     return this.#terms
   }
 
-  /** @deprecated Use `terms`. */
-  get reigns(): number {
-    return this.#terms
-  }
-
   /** The last error from the store, while it is unavailable. */
   get trouble(): string | undefined {
     return this.#storeError

@@ -25,8 +25,6 @@ export interface ServerFigures {
   readonly unstoredBytes: number
   /** GAP notices sent since startup, to clients that fell behind the retention. */
   readonly gapsSent: number
-  /** @deprecated Use `gapsSent`. */
-  readonly gapsTold: number
   /** Total messages missed by the clients that were sent a GAP. */
   readonly activitiesMissed: number
   /** Clients redirected to a less loaded server at login. */
@@ -67,7 +65,6 @@ export function figuresOf(needs: FiguresNeeds): ServerFigures {
     queueBytes: queue.bytes,
     unstoredBytes: persistence.unstoredBytes,
     gapsSent: gaps.sentCount,
-    gapsTold: gaps.sentCount,
     activitiesMissed: gaps.activitiesMissed,
     redirectedClients: balance.redirectedCount,
     movedClients: balance.movedCount,
