@@ -2,21 +2,22 @@
 import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 
-const fileOf = (entryPoint: string): string =>
+export const fileOf = (entryPoint: string): string =>
   fileURLToPath(import.meta.resolve(entryPoint)).replace(/\.js$/, '.d.ts')
+
+export const compilerOptions: ts.CompilerOptions = {
+  module: ts.ModuleKind.NodeNext,
+  target: ts.ScriptTarget.ES2023,
+  types: ['node'],
+  strict: true,
+}
 
 export class Declarations {
   readonly #program: ts.Program
   readonly #checker: ts.TypeChecker
 
   constructor(entryPoints: readonly string[]) {
-    const options = {
-      module: ts.ModuleKind.NodeNext,
-      target: ts.ScriptTarget.ES2023,
-      types: ['node'],
-      strict: true,
-    }
-    this.#program = ts.createProgram(entryPoints.map(fileOf), options)
+    this.#program = ts.createProgram(entryPoints.map(fileOf), compilerOptions)
     this.#checker = this.#program.getTypeChecker()
   }
 

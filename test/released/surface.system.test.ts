@@ -1,7 +1,4 @@
-/**
- * Every public name of each release, as listed in `surface-COMMIT.json`, must still exist. New exports must be listed
- * explicitly, so that none becomes public by accident.
- */
+/** Every name in `surface.json` must exist. A new export must be listed there, so that none is public by accident. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,23 +7,19 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { ask } from '../support/ask-http.js'
 import { RealCluster } from '../support/real-cluster.js'
-import { releases } from '../support/releases.js'
 import { Declarations } from './declarations.js'
-
-type Surface = Readonly<Record<string, readonly string[]>>
+import { surface } from './surface.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
-const surfaces = releases.map(
-  (commit) => JSON.parse(readFileSync(join(root, `test/released/surface-${commit}.json`), 'utf8')) as Surface,
-)
-const categories = [...new Set(surfaces.flatMap((surface) => Object.keys(surface)))]
-const released = (category: string): string[] => [
-  ...new Set(surfaces.flatMap((each) => each[category] ?? [])),
-]
+const categories = Object.keys(surface)
 const unchecked = new Set(categories)
 
-/** Exports that users need and that no release has yet. The next release makes them permanent. */
-const additions: Surface = {}
+/** What our own packages still import from a public entry point. Any release may change these names. */
+const internalExports: typeof surface = {
+  '@jwp/client/core': ['refusalCodeOf'],
+  '@jwp/server': ['LevelAnswer', 'StatusLines', 'walkNetwork'],
+  '@jwp/simulator': ['nodePlatform', 'replayCommand'],
+}
 
 /** These metrics and status fields come from /proc, so every release has provided them only on Linux. */
 const onlyOnLinux = [
@@ -41,7 +34,7 @@ function expectAll(t: ExecutionContext, category: string, offered: Iterable<stri
   unchecked.delete(category)
   const today = new Set(offered)
   t.deepEqual(
-    released(category).filter((name) => isExpected(name) && !today.has(name)),
+    surface[category]!.filter((name) => isExpected(name) && !today.has(name)),
     [],
     `missing from ${category}`,
   )
@@ -77,43 +70,29 @@ test.serial('all released entry points and exports still exist', async (t) => {
   expectAll(
     t,
     'entry points',
-    released('entry points').filter((name) => existsSync(new URL(import.meta.resolve(name)))),
+    surface['entry points']!.filter((name) => existsSync(new URL(import.meta.resolve(name)))),
   )
   for (const name of entryPointsWith('exports'))
     expectAll(t, `exports ${name}`, Object.keys((await import(name)) as object))
 })
 
 test.serial('all released types, type members and log events still exist', (t) => {
-  const declarations = new Declarations(entryPointsWith('types'))
+  const declarations = new Declarations([...entryPointsWith('types'), '@jwp/server/core'])
   for (const name of entryPointsWith('types')) expectAll(t, `types ${name}`, declarations.names(name))
   for (const name of entryPointsWith('members')) expectAll(t, `members ${name}`, declarations.members(name))
   expectAll(t, 'log events', declarations.variants('@jwp/server/core', 'ServerEvent', 'event'))
 })
 
-test.serial('a public entry point exports only released names and listed additions', (t) => {
-  const entryPoints = readdirSync(join(root, 'packages'))
-    .map((folder) => join(root, 'packages', folder, 'package.json'))
-    .filter((file) => existsSync(file))
-    .flatMap((file) => {
-      const { name, exports = {} } = JSON.parse(readFileSync(file, 'utf8')) as {
-        name: string
-        exports?: object
-      }
-      return Object.entries(exports)
-        .filter(([path, target]) => !path.endsWith('/internal') && typeof target === 'object')
-        .map(([path]) => name + path.slice(1))
-    })
+test.serial('a public entry point exports only the listed names', (t) => {
+  const entryPoints = entryPointsWith('types')
   t.true(entryPoints.includes('@jwp/client'))
   const declarations = new Declarations(entryPoints)
   for (const entryPoint of entryPoints) {
-    const known = new Set([...released(`exports ${entryPoint}`), ...released(`types ${entryPoint}`)])
+    const listed = new Set([...surface[`types ${entryPoint}`]!, ...(internalExports[entryPoint] ?? [])])
     t.deepEqual(
-      declarations
-        .names(entryPoint)
-        .filter((name) => !known.has(name))
-        .sort(),
-      [...(additions[entryPoint] ?? [])].sort(),
-      `${entryPoint}: export a new name from /internal, or list it in additions if users need it`,
+      declarations.names(entryPoint).filter((name) => !listed.has(name)),
+      [],
+      `${entryPoint}: export a new name from /internal, or list it in surface.json if users need it`,
     )
   }
 })
@@ -215,6 +194,6 @@ test.serial('a running cluster still has all released status fields, metrics and
   expectAll(t, 'json sim', Object.keys(JSON.parse(await output('sim', '--seeds', '1', '--json')) as object))
 })
 
-test.serial('every category in the lists of released APIs (surface-*.json) was checked by a test', (t) => {
+test.serial('every category in surface.json was checked by a test', (t) => {
   t.deepEqual([...unchecked], [])
 })
