@@ -1,6 +1,6 @@
 import test from 'ava'
 import { drawCluster } from '#dist/actions/tree/draw-cluster.js'
-import { isWhole } from '@jwp/server'
+import { isWhole } from '@jwp/server/internal'
 import { plain } from '#dist/shared/terminal/palette.js'
 import { ancestor, silentServer, status } from './support/statuses.js'
 

@@ -1,7 +1,7 @@
 /** Combining the servers' trace reports into one timeline on a common clock. */
 import test from 'ava'
 import { asEpoch, asPublisherId, asServerId, timestampAtUnixMs } from '@jwp/protocol'
-import type { Passage } from '@jwp/server'
+import type { Passage } from '@jwp/server/internal'
 import { plain } from '#dist/shared/terminal/palette.js'
 import { drawMessage } from '#dist/actions/trace/draw-message.js'
 import { Timelines } from '#dist/actions/trace/timelines.js'

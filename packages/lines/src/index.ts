@@ -1,10 +1,7 @@
 /**
- * @jwp/lines: line framing over TCP and TLS. Applications need nothing from this package: they use `@jwp/client`, which
+ * @jwp/lines: line framing over TCP and TLS. Any release may change these names. Applications use `@jwp/client`, which
  * also exports `ClientTls`.
  */
-
-// These exports are meant for JWP's own packages, and stay public only because they have been released. Add new
-// internal exports to an `/internal` entry point.
 export { failLater, type DialAttempt, type DialFailure } from './dial-attempt.js'
 export {
   failureInfo,

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { checkBackup, restoreBackup } from '@jwp/server'
+import { checkBackup, restoreBackup } from '@jwp/server/internal'
 import { aboutBackupOf, backupBytes } from '#dist/shell/backup/backup-file.js'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
 import { address, makeCore } from './support/make-core.js'

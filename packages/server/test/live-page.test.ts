@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { connect } from 'node:net'
 import type { TreeChange } from '@jwp/protocol'
-import { findSecret, listLocalServers } from '@jwp/server'
+import { findSecret, listLocalServers } from '@jwp/server/internal'
 import { eventually } from '@jwp/transport'
 import { serve, serveChildOf } from './support/server-under-test.js'
 

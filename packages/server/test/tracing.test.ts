@@ -1,7 +1,8 @@
 /** Message tracing through the /trace route of two servers. */
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
-import type { Passage, RunningServer, TraceWord } from '@jwp/server'
+import type { RunningServer } from '@jwp/server'
+import type { Passage, TraceWord } from '@jwp/server/internal'
 import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 const operatorToken = 'of the operator'

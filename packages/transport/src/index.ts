@@ -1,10 +1,7 @@
 /**
- * @jwp/transport: links between servers, the shared port, admission limits, logging and metrics. Applications need
- * nothing from this package: they use `@jwp/client` or `@jwp/server`.
+ * @jwp/transport: links between servers, the shared port, admission limits, logging and metrics. Any release may
+ * change these names. Applications use `@jwp/client` or `@jwp/server`.
  */
-
-// These exports are meant for JWP's own packages, and stay public only because they have been released. Add new
-// internal exports to `@jwp/transport/internal`.
 export { addressGroup } from './address-group.js'
 export { AddressRanges } from './address-ranges.js'
 export * from './admission.js'

@@ -27,7 +27,8 @@ export default defineCommand({
     },
   },
   async run({ file, data }) {
-    const { CannotStart, NoBackup, restoreBackup } = await import('@jwp/server')
+    const { CannotStart } = await import('@jwp/server')
+    const { NoBackup, restoreBackup } = await import('@jwp/server/internal')
     let bytes = 0
     const restoring = restoreBackup(file, data, (restored) => (bytes = restored))
     const { made, server, software } = await withProgress('restoring', () => bytes, restoring).catch(

@@ -1,6 +1,6 @@
 /** Builds fake server statuses. Each server is identified by a letter. */
 import { asEpoch, asServerId, asServerName, type Ancestor, type ServerStatus } from '@jwp/protocol'
-import type { SilentServer } from '@jwp/server'
+import type { SilentServer } from '@jwp/server/internal'
 
 export interface StatusSketch {
   readonly role?: ServerStatus['role']

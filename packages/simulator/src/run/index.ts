@@ -11,7 +11,6 @@ export {
 } from './run-simulation.js'
 export type { FailedSeed, SimulationSummary } from './tally.js'
 
-// These exports are released, but meant for JWP's own packages. New ones of this kind belong in
-// `@jwp/simulator/internal`.
+// For JWP's own packages. These names may change in any release.
 export { nodePlatform } from './node-platform.js'
 export { replayCommand } from './simulation-lines.js'

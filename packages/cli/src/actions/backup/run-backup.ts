@@ -7,7 +7,7 @@ import { rename, rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkBackup, describeFault, NoBackup } from '@jwp/server'
+import { checkBackup, describeFault, NoBackup } from '@jwp/server/internal'
 import {
   operatorTarget,
   type OperatorTarget,

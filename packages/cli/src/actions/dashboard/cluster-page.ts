@@ -1,6 +1,6 @@
 /** Serves the live page for a local cluster, with controls to kill, pause, resume and restart its servers. */
 import type { SampledServer, ServerId, TreeSample } from '@jwp/protocol'
-import { openLocalPage, sampleOf, type LocalPage } from '@jwp/server'
+import { openLocalPage, sampleOf, type LocalPage } from '@jwp/server/internal'
 import type { LocalCluster } from '../../shared/cluster/local-cluster.js'
 import type { ServerPlan } from '../../shared/cluster/cluster-plan.js'
 import type { ClusterWatch } from '../../shared/cluster/cluster-watch.js'

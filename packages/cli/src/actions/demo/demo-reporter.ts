@@ -1,6 +1,6 @@
 /** What the demo prints. */
 import { drawCluster } from '../tree/draw-cluster.js'
-import type { NetworkView } from '@jwp/server'
+import type { NetworkView } from '@jwp/server/internal'
 import { drawReport, isSuccess, type DemoReport, type KillReport } from './demo-report.js'
 import { openReporter, type Reporter } from './reporter.js'
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LocalCluster } from '../../shared/cluster/local-cluster.js'
 import type { ClusterWatch } from '../../shared/cluster/cluster-watch.js'
-import { isWhole, type NetworkView } from '@jwp/server'
+import { isWhole, type NetworkView } from '@jwp/server/internal'
 import type { BroadcastClient } from '../../shared/workload/broadcast-client.js'
 import type { KillReport } from './demo-report.js'
 import { waitUntil } from '@jwp/transport'

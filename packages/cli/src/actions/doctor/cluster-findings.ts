@@ -1,6 +1,6 @@
 /** Findings that compare the servers: those that are lost, and options that must match. */
 import type { ServerStatus } from '@jwp/protocol'
-import { sampleOf, type NetworkView } from '@jwp/server'
+import { sampleOf, type NetworkView } from '@jwp/server/internal'
 import type { Finding } from './machine-findings.js'
 
 export function lostFindings(view: NetworkView): Finding[] {

@@ -1,6 +1,6 @@
 /** Derives problems and risks from the servers' status reports, each with a suggested fix. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
-import type { NetworkView } from '@jwp/server'
+import type { NetworkView } from '@jwp/server/internal'
 import { backlogFindings } from './backlog-findings.js'
 import {
   lostFindings,

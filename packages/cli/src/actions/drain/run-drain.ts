@@ -1,7 +1,7 @@
 /** `jwp drain`: asks a server to move its clients and children away, and waits until it has. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleText } from '@jwp/protocol'
-import type { DrainAnswer } from '@jwp/server'
+import type { DrainAnswer } from '@jwp/server/internal'
 import { askAsOperator, type OperatorTarget } from '../../shared/access/ask-as-operator.js'
 import { operatorAnswer } from '../../shared/access/operator-answer.js'
 import { ResponseTimeout } from '../../shared/access/unanswered.js'

@@ -2,7 +2,7 @@
  * Waits briefly for a local server's secret to reach the runtime folder, so that a script can start two servers
  * without a `sleep` in between.
  */
-import { findSecret } from '@jwp/server'
+import { findSecret } from '@jwp/server/internal'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const limitMs = 3_000

@@ -1,5 +1,6 @@
 /** `jwp server`: runs a server until the process is told to stop. */
-import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
+import { startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
+import { checkPort } from '@jwp/server/internal'
 import { isLoopbackHost } from '@jwp/protocol'
 import { withOrigins, type Configuration } from '../../shared/config/configuration.js'
 import {

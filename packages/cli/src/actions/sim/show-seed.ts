@@ -1,5 +1,5 @@
 /** `jwp sim --seed N --open`: replays that seed's simulation in the playground. */
-import { openPlayground } from '@jwp/server'
+import { openPlayground } from '@jwp/server/internal'
 import type { FaultMix } from '@jwp/simulator'
 import { openBrowser } from '../dashboard/open-browser.js'
 import { builtSite } from '../server/built-files.js'

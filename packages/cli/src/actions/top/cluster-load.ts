@@ -1,6 +1,6 @@
 /** Computes a cluster's rates and lag from two consecutive polls of its servers. */
 import { isDevice, userOfRecipient, type ServerId, type ServerStatus } from '@jwp/protocol'
-import type { SilentServer } from '@jwp/server'
+import type { SilentServer } from '@jwp/server/internal'
 import type { Load, LoadPoll } from './load-walk.js'
 
 export interface ServerLoadNow {

@@ -1,5 +1,5 @@
 /** Polls the load of every server in a cluster through the operator API. */
-import type { LoadAnswer, SilentServer } from '@jwp/server'
+import type { LoadAnswer, SilentServer } from '@jwp/server/internal'
 import { steadyUnixMs } from '@jwp/lines'
 import type { ServerId } from '@jwp/protocol'
 import {

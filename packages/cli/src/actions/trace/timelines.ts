@@ -2,7 +2,7 @@
  * Combines the servers' trace reports into one timeline per message. A timeline is complete when all servers have
  * reported, or after a timeout.
  */
-import type { Passage } from '@jwp/server'
+import type { Passage } from '@jwp/server/internal'
 import type { ServerId } from '@jwp/protocol'
 
 /** Timeout from a message's first report. Servers that have not reported by then are listed as missing. */

@@ -1,6 +1,6 @@
 /** A message's path through the servers, with times relative to its first known step. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
-import type { Passage } from '@jwp/server'
+import type { Passage } from '@jwp/server/internal'
 import type { Timeline, ServerReport } from './timelines.js'
 
 export interface TracedMessage {

@@ -1,6 +1,6 @@
 /** The status of all servers, for `jwp tree` and `jwp doctor`: from any one with the operator token, or from each. */
 import { asServer } from '@jwp/lines'
-import { StatusLines, walkNetwork, type NetworkView, type StatusTarget } from '@jwp/server'
+import { StatusLines, walkNetwork, type NetworkView, type StatusTarget } from '@jwp/server/internal'
 import type { TargetOptions } from '../../shared/access/ask-as-operator.js'
 import { ClusterServers, type ServerList } from '../../shared/access/cluster-servers.js'
 import { CliFailure } from '../../shared/failure/cli-failure.js'

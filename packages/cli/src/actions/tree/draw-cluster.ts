@@ -4,7 +4,7 @@ import type { Palette, Style } from '../../shared/terminal/palette.js'
 import { counted, grouped } from '../../shared/terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../../shared/terminal/text-columns.js'
 import { healthOf } from './server-health.js'
-import { forestOf, type NetworkView, type SilentServer, type TreeNode } from '@jwp/server'
+import { forestOf, type NetworkView, type SilentServer, type TreeNode } from '@jwp/server/internal'
 
 /** Returns a summary line, then the trees: roots first, and unattached servers last. */
 export function drawCluster(view: NetworkView, palette: Palette): string[] {

@@ -1,5 +1,5 @@
 /** Advice for each way in which a status request can fail. */
-import { NoStatus } from '@jwp/server'
+import { NoStatus } from '@jwp/server/internal'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { exitCodes } from '../../shared/failure/exit-codes.js'
 

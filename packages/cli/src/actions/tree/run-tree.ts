@@ -1,6 +1,6 @@
 /** `jwp tree`: prints the cluster's topology once, or continuously with `--watch`. */
 import { visibleJson } from '@jwp/protocol'
-import type { NetworkView } from '@jwp/server'
+import type { NetworkView } from '@jwp/server/internal'
 import { endRequests } from '../../shared/run/end-request.js'
 import { openLiveRegion } from '../../shared/terminal/live-region.js'
 import { paletteFor } from '../../shared/terminal/palette.js'

@@ -1,6 +1,12 @@
 /** Servers to ask first: the one that the user named, or those that the runtime folder knows. */
 import { isLoopbackHost } from '@jwp/protocol'
-import { describeFault, findSecret, listLocalServers, type LocalServer, type StatusTarget } from '@jwp/server'
+import {
+  describeFault,
+  findSecret,
+  listLocalServers,
+  type LocalServer,
+  type StatusTarget,
+} from '@jwp/server/internal'
 import { findLocalServer } from '../../shared/access/ask-as-operator.js'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { exitCodes } from '../../shared/failure/exit-codes.js'

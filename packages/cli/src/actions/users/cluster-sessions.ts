@@ -1,6 +1,6 @@
 /** Collects the logged-in clients from every server, because only a client's own server knows its address. */
 import type { ServerStatus } from '@jwp/protocol'
-import type { SilentServer } from '@jwp/server'
+import type { SilentServer } from '@jwp/server/internal'
 import { askAsOperator, type TargetOptions } from '../../shared/access/ask-as-operator.js'
 import { ClusterServers, silentServer, type ListedTarget } from '../../shared/access/cluster-servers.js'
 import { operatorAnswer } from '../../shared/access/operator-answer.js'

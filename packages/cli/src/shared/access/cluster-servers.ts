@@ -2,8 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Endpoint, ServerStatus } from '@jwp/protocol'
 import { isLoopbackHost } from '@jwp/protocol'
-import { walkNetwork, type SilentServer } from '@jwp/server'
-import type { ServersAnswer } from '@jwp/server/internal'
+import { walkNetwork, type SilentServer, type ServersAnswer } from '@jwp/server/internal'
 import {
   askAsOperator,
   findLocalServer,

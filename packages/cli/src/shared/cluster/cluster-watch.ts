@@ -1,6 +1,12 @@
 /** Polls the status of a local cluster's servers. */
 import type { DialTls } from '@jwp/lines'
-import { type NetworkView, StatusLines, walkNetwork, type AskStatus, type StatusTarget } from '@jwp/server'
+import {
+  type NetworkView,
+  StatusLines,
+  walkNetwork,
+  type AskStatus,
+  type StatusTarget,
+} from '@jwp/server/internal'
 import type { LocalCluster } from './local-cluster.js'
 
 export class ClusterWatch {

@@ -1,7 +1,7 @@
 /** Persists a local cluster's server secrets, because restarted servers contact each other with the previous ones. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { describeFault, readPrivateJson, writePrivateJson } from '@jwp/server'
+import { describeFault, readPrivateJson, writePrivateJson } from '@jwp/server/internal'
 import { makeFolder } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
 

@@ -1,6 +1,6 @@
 /** Injects one fault into the cluster, and resolves when the fault has ended. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { NetworkView } from '@jwp/server'
+import type { NetworkView } from '@jwp/server/internal'
 import {
   partitionSides,
   partitionFrom,

@@ -1,6 +1,6 @@
 /** Polls the status of a chaos run's servers directly, bypassing the relays and their partitions. */
 import type { ServerStatus } from '@jwp/protocol'
-import { isWhole, type NetworkView, type SilentServer, StatusLines } from '@jwp/server'
+import { isWhole, type NetworkView, type SilentServer, StatusLines } from '@jwp/server/internal'
 import { serverOptions } from '@jwp/server/options'
 import type { Fleet } from './fleet.js'
 
