@@ -82,7 +82,7 @@ test.serial(
 test.serial(
   'a client of an earlier release gets the backlog of a durable filter that was left unread exactly once',
   async (t) => {
-    const released = (await import((await buildOf('cc1a9ffd')).client)) as typeof current
+    const released = (await import((await buildOf('1e06946f')).client)) as typeof current
     const cluster = new RealCluster(t)
     await cluster.startClock()
     await cluster.startServer('a')
@@ -92,17 +92,5 @@ test.serial(
     await publish('b', [1_100])
     await publish('a', [1])
     t.deepEqual([await read('b', 1), await read('a', 1)], [[1_100], [1]])
-  },
-)
-
-test.serial(
-  'at a server of an earlier release, a durable filter that is left unread neither stalls delivery nor loses its backlog',
-  async (t) => {
-    const { jwp: program } = await buildOf('cc1a9ffd')
-    const cluster = new RealCluster(t)
-    await cluster.startClock()
-    await cluster.startServer('a', undefined, [], { program })
-    const { read } = await deviceAt(t, await addressesOf(cluster, 'a'))
-    t.deepEqual(await read('b', 1_100), range(0, 1_100))
   },
 )

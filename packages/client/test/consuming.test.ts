@@ -33,10 +33,7 @@ function joined() {
   }
   const give = (input: ClientInput) => core.handle(input, nowMs).flatMap(shown)
   const hear = (value: object) => give({ type: 'command', value })
-  const logIn = () => (
-    give({ type: 'connected' }),
-    hear({ ...welcomeLine({}), features: ['topics', 'groups'] })
-  )
+  const logIn = () => (give({ type: 'connected' }), hear(welcomeLine()))
   give({ type: 'start' })
   logIn()
   give({ type: 'consumer', consumer: 7, does: 'start', request })

@@ -1,4 +1,4 @@
-/** A client sends its device name with each login, and avoids servers that do not support devices. */
+/** A client sends its device name with each login. */
 import test from 'ava'
 import { connect, register, type Connection } from '@jwp/client'
 import { startServer } from '@jwp/server'
@@ -23,16 +23,6 @@ test('each login names the device', (t) => {
   t.is(linesIn(bench.take())[0]!['device'], 'phone')
   bench.say(welcomeLine())
   t.is(failOver(bench, {})['device'], 'phone')
-})
-
-test('a client with a device name leaves a server that does not support devices', (t) => {
-  const bench = new CoreBench(options)
-  bench.give({ type: 'start' })
-  bench.give({ type: 'connected' })
-  bench.take()
-  bench.say({ ...welcomeLine(), features: ['ack', 'resume'] })
-  const [event] = bench.takeAll('report')
-  t.like(event, { event: { event: 'offline', info: 'it does not support devices' } })
 })
 
 test("a message that one device has handled stays in the other device's backlog", async (t) => {

@@ -20,7 +20,6 @@ const delivered = (bench: CoreBench): string[] =>
 function suspendedOnWinningSide(): CoreBench {
   const bench = new CoreBench({ username: 'ann', secret: 'secret', device: 'phone', cursors: true })
   const welcome = {
-    features: ['ack', 'resume', 'servers', 'topics', 'cursors'],
     at: 5,
     lineage: [[losing, 5]],
   }

@@ -170,25 +170,9 @@ test('bad arguments and refusals are clear errors, and the connection goes on', 
   await t.notThrowsAsync(producer.send({}))
 })
 
-test('consume fails with a clear error if the server does not support groups', async (t) => {
-  const server = await ScriptedServer.start()
-  t.teardown(() => server.stop())
-  const connection = await join(t, { servers: [server.address] })
-  const refusal = {
-    instanceOf: Refused,
-    code: 'unknown-command',
-    message: /does not support consumer groups/,
-  }
-  await t.throwsAsync(
-    connection.consume('a', { group: 'g' }, () => undefined),
-    refusal,
-  )
-  t.deepEqual(server.heardCommands('CONSUME'), [])
-})
-
 test('a consumer that the server removes from its group emits a warning and rejects `ended`', async (t) => {
   const server = await ScriptedServer.start(({ command, id, group }, line) => {
-    if (command === 'LOGIN') line.writeCommand({ ...welcomeLine({}), features: ['topics', 'groups'] })
+    if (command === 'LOGIN') line.writeCommand(welcomeLine())
     if (command !== 'CONSUME') return
     if (group === 'g') line.writeCommand({ command: 'CONSUMING', id })
     const code = group === 'g' ? 'group-deleted' : 'forbidden'

@@ -1,4 +1,5 @@
 /** How a client logs in, and what it sends to resume a session. */
+import { features } from '@jwp/protocol'
 import test from 'ava'
 import {
   broadcastLine,
@@ -9,6 +10,11 @@ import {
   failOver,
   welcomeLine,
 } from './support/core-bench.js'
+
+const olderWelcome = {
+  features: features.filter((feature) => feature !== 'progress'),
+  silenceLimitMs: undefined,
+}
 
 test("the first login requests the client's features and names no session", (t) => {
   const bench = new CoreBench({ username: 'aaron', secret: 'horse', ackLevel: 'held' })
@@ -141,33 +147,50 @@ test('a login that the server could not decide is retried at the next server', (
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
   bench.take()
-  bench.say({ command: 'LOGIN_FAILED', info: 'not decided: the cluster did not answer, try again' })
+  bench.say({
+    command: 'LOGIN_FAILED',
+    code: 'unavailable',
+    info: 'not decided: the cluster did not answer, try again',
+  })
   t.deepEqual(dialledIn(bench.take()), [2])
 })
 
-test("the client stops with an explanation if the server's protocol version is unsupported or missing", (t) => {
-  for (const [version, words] of [
-    [undefined, 'the server the unversioned protocol of JWP release fe26327'],
-    [2, 'the server version 2'],
+test('the first login stops with an explanation if the server is too old, or has another protocol version', (t) => {
+  const tooOld =
+    'the server at jwp.test:1 is too old for this client (it lacks progress): upgrade it to JWP 0.4.0 or later'
+  for (const [welcome, info] of [
+    [olderWelcome, tooOld],
+    [{ version: 2 }, 'no protocol version in common: this client speaks version 1, the server version 2'],
   ] as const) {
     const bench = new CoreBench()
     bench.give({ type: 'start' })
     bench.give({ type: 'connected' })
-    bench.say({ ...welcomeLine(), version })
+    bench.say(welcomeLine(welcome))
     const [stop] = bench.takeAll('stop')
-    t.deepEqual(stop?.error, {
-      kind: 'login-failed',
-      info: `no protocol version in common: this client speaks version 1, ${words}`,
-      code: 'unsupported-version',
-    })
+    t.deepEqual(stop?.error, { kind: 'login-failed', info, code: 'unsupported-version' })
   }
+})
+
+test('a failover skips a server that is too old, and sends it no message', (t) => {
+  const bench = new CoreBench()
+  bench.logIn()
+  bench.publish({})
+  failOver(bench, olderWelcome)
+  const effects = bench.take()
+  t.false(bench.core.isOnline)
+  t.deepEqual(linesIn(effects), [])
+  t.is(dialledIn(effects).length, 1)
 })
 
 test('a session that another program has taken over is not taken back', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({ text: 'not acknowledged yet' })
-  bench.say({ command: 'AUTHENTICATION_FAIL', info: 'this session was taken over' })
+  bench.say({
+    command: 'AUTHENTICATION_FAIL',
+    code: 'session-taken-over',
+    info: 'this session was taken over',
+  })
   const effects = bench.take()
   t.deepEqual(dialledIn(effects), [], 'it does not come back')
   t.like(

@@ -1,7 +1,7 @@
 /** Payloads of any bytes, with MQTT.js on the other side. */
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
-import { BadOption, NotPublished, payloadOf, type Broadcast } from '@jwp/client'
+import { BadOption, payloadOf, type Broadcast } from '@jwp/client'
 import { until } from '@jwp/transport'
 import { addressOf, join, start, startTree } from './support/real-tree.js'
 import { ScriptedServer } from './support/scripted-server.js'
@@ -78,17 +78,13 @@ test('raw payloads and JSON messages keep their order across a failover', async 
   t.deepEqual(heard, texts)
 })
 
-test('a raw publish fails with a clear error if its arguments are invalid or the server is too old', async (t) => {
-  const old = await ScriptedServer.start()
-  t.teardown(() => old.stop())
-  const connection = await join(t, { servers: [old.address] })
+test('a raw publish fails with a clear error if its arguments are invalid', async (t) => {
+  const server = await ScriptedServer.start()
+  t.teardown(() => server.stop())
+  const connection = await join(t, { servers: [server.address] })
   await t.throwsAsync(connection.sendRaw('a/#', 'ON'), { instanceOf: BadOption, message: /invalid topic/ })
   await t.throwsAsync(connection.sendRaw('a', {} as never), { instanceOf: BadOption, message: /use send/ })
   await t.throwsAsync(connection.sendRaw('a', new Uint8Array(768_001)), { message: /exceeds 768000 bytes/ })
-  await t.throwsAsync(connection.sendRaw('a', 'ON'), {
-    instanceOf: NotPublished,
-    message: /does not support raw payloads/,
-  })
 })
 
 test('HTTP publishes application/octet-stream as it is, once per idempotency key', async (t) => {

@@ -8,7 +8,6 @@ import { until } from '@jwp/transport'
 import { CoreBench, dialledIn, eventsIn, linesIn, failOver, welcomeLine } from './support/core-bench.js'
 import { addressOf, start } from './support/real-tree.js'
 
-const features = ['ack', 'resume', 'servers', 'topics', 'refusals']
 const refusal = (id: number): object => ({ command: 'NOT_PUBLISHED', id, reason: 'forbidden', info: 'no' })
 const acknowledgement = (id: number, places: readonly object[] = []): object => ({
   ...{ command: 'ACTIVITY_ACK', level: 'logged' },
@@ -23,7 +22,7 @@ const numbers = (bench: CoreBench): unknown[] =>
 
 function benchWith(count: number): CoreBench {
   const bench = new CoreBench()
-  bench.logIn({ features })
+  bench.logIn()
   for (let k = 0; k < count; k++) bench.publish({ k })
   return bench
 }
@@ -49,22 +48,18 @@ test('a refused message fails once, the client withdraws its message id, and the
   t.false(after.some(({ type }) => type === 'failed'))
 })
 
-test("after a failover, the client withdraws a refused message's id instead of resending it, and skips servers that cannot do that", (t) => {
+test("after a failover, the client withdraws a refused message's id instead of resending it", (t) => {
   const bench = benchWith(3)
   bench.say(refusal(2))
   bench.take()
-  failOver(bench, { features: ['ack', 'resume', 'servers', 'topics'], expect: 1 })
-  t.deepEqual(numbers(bench), [], 'it does not know refusals')
-  bench.advance(5_000)
-  bench.give({ type: 'connected' })
-  bench.say(welcomeLine({ features, expect: 2 }))
+  failOver(bench, { expect: 2 })
   t.deepEqual(numbers(bench), [-2, 3])
 })
 
 test('a refused message that was also sent to an earlier server succeeds if it was logged, and otherwise has an unknown outcome', (t) => {
   for (const isPublished of [true, false]) {
     const bench = benchWith(1)
-    failOver(bench, { features, expect: 1 })
+    failOver(bench, { expect: 1 })
     bench.take()
     bench.say(refusal(1))
     t.deepEqual(numbers(bench), [-1])
@@ -83,7 +78,7 @@ test('the client never withdraws an acknowledged message that a lagging server r
   const refuseAtNext = (): ClientEffect[] => {
     for (let k = 0; k < 100 && dialledIn(bench.take()).length === 0; k++) bench.advance(50)
     bench.give({ type: 'connected' })
-    bench.say(welcomeLine({ features, expect: 1 }))
+    bench.say(welcomeLine({ expect: 1 }))
     t.deepEqual(numbers(bench), [1])
     bench.say(refusal(1))
     return bench.take()

@@ -2,9 +2,8 @@
 import test from 'ava'
 import { broadcastLine, CoreBench, lines, failOver } from './support/core-bench.js'
 
-const features = ['ack', 'resume', 'topics', 'history', 'raw', 'refusals', 'retained']
 const epoch = '1.root#1'
-const at = (index: number) => ({ features, at: index, lineage: [[epoch, index]] })
+const at = (index: number) => ({ at: index, lineage: [[epoch, index]] })
 const value = (topic: string, index: number, n = index) => ({
   ...broadcastLine({ index, n }),
   topic,
@@ -108,29 +107,4 @@ test("after a failover, a retained read asks the new server to wait for the clie
     { command: 'READ_RETAINED', afterId: 1 },
     { command: 'ACTIVITY_MESSAGE', id: 1 },
   ])
-})
-
-test('an older server is never sent an expiry, or a raw payload with ifLast, since it would ignore those options', (t) => {
-  const older = { ...at(1), features: features.slice(0, -1), strict: true }
-  for (const options of [{ expirySeconds: 5 }, { isRaw: true, ifLast: null }]) {
-    const publish = {
-      type: 'publish',
-      activity: { base64: '' },
-      topic: 'a',
-      retain: true,
-      ...options,
-    } as const
-    const bench = new CoreBench()
-    bench.logIn(older)
-    bench.give({ ...publish, ticket: 1 })
-    bench.give({ type: 'retained', id: 1, topic: 'a' })
-    t.like(bench.take(), [
-      { type: 'failed', mayHaveHappened: false },
-      { outcome: { code: 'unknown-command' } },
-    ])
-    failOver(bench, { ...older, features })
-    bench.give({ ...publish, ticket: 2 })
-    failOver(bench, older)
-    t.deepEqual([bench.core.isOnline, lines(bench)], [false, []])
-  }
 })

@@ -4,7 +4,7 @@ import { defaultClientLimits } from '@jwp/client/core'
 import { tuningOf } from '#dist/shell/tuning.js'
 import { broadcastLine, CoreBench, dialledIn, lines, linesIn, serverAt } from './support/core-bench.js'
 
-function loggedIn(isPage: boolean, welcome: object = { silenceLimitMs: 30_000 }): CoreBench {
+function loggedIn(isPage: boolean, welcome: object = {}): CoreBench {
   const bench = new CoreBench(tuningOf(isPage))
   bench.logIn(welcome)
   return bench
@@ -103,8 +103,8 @@ test('an idle page pings every 24 s, and not at all while the server does', (t) 
 
 test('a silent server is left after 3 s by a Node program, and after 32 s by an idle page', (t) => {
   t.deepEqual(
-    [loggedIn(false), loggedIn(true), loggedIn(true, {})].map((bench) => leavesAfterMs(bench, () => 0)),
-    [3_000, 32_000, 32_000],
+    [loggedIn(false), loggedIn(true)].map((bench) => leavesAfterMs(bench, () => 0)),
+    [3_000, 32_000],
   )
 })
 
@@ -120,10 +120,8 @@ test('a page checks its connection at once on a hint, and soon after a request, 
 })
 
 test('a client whose timers are always late still leaves a silent server', (t) => {
-  for (const bench of [loggedIn(true), loggedIn(true, {}), loggedIn(false)])
-    t.true(leavesAfterMs(bench, () => 1_000) <= 45_000)
+  for (const bench of [loggedIn(true), loggedIn(false)]) t.true(leavesAfterMs(bench, () => 1_000) <= 45_000)
   t.is(leavesAfterMs(loggedIn(true), onceAMinute), 60_000)
-  t.is(leavesAfterMs(loggedIn(true, {}), onceAMinute), 180_000, 'an older server promises no PING')
 })
 
 test('a client whose timers are always late still leaves a server that commits nothing', (t) => {
@@ -169,8 +167,6 @@ test('a page reaches its URL when a dial takes 12 s, and gives discovered server
   t.deepEqual(Object.fromEntries(longestMs), { 443: 20_000, 11: 8_000, 12: 8_000 })
 })
 
-const renewing = { features: ['ack', 'resume', 'topics', 'renewal'] }
-
 /** Lets a long message arrive for this time. Returns the nonce of the last PING. */
 function download(bench: CoreBench, seconds: number): unknown {
   repeat(bench, seconds, () => bench.give({ type: 'progress' }))
@@ -180,7 +176,7 @@ function download(bench: CoreBench, seconds: number): unknown {
 }
 
 test('renew() waits for a response that is queued behind a download', (t) => {
-  const bench = loggedIn(true, renewing)
+  const bench = loggedIn(true)
   bench.give({ type: 'renew', call: 1 })
   const nonce = download(bench, 60)
   bench.say({ command: 'PONG', nonce })
@@ -190,7 +186,7 @@ test('renew() waits for a response that is queued behind a download', (t) => {
 })
 
 test('renew() waits while its request is queued behind an upload', (t) => {
-  const bench = loggedIn(true, renewing)
+  const bench = loggedIn(true)
   bench.publish({ text: 'long' })
   bench.give({ type: 'renew', call: 1 })
   repeat(bench, 60, () => bench.say({ command: 'PROGRESS', id: 0 }))
@@ -198,7 +194,7 @@ test('renew() waits while its request is queued behind an upload', (t) => {
 })
 
 test("a page's renewal waits behind only one of several long messages", (t) => {
-  const bench = loggedIn(true, renewing)
+  const bench = loggedIn(true)
   for (let n = 0; n < 4; n++) bench.publish({ text: 'x'.repeat(500_000) })
   bench.give({ type: 'renew', call: 1 })
   t.deepEqual(
@@ -208,7 +204,7 @@ test("a page's renewal waits behind only one of several long messages", (t) => {
 })
 
 test('renew() times out on a busy connection once a later PING has been answered', (t) => {
-  const bench = loggedIn(true, renewing)
+  const bench = loggedIn(true)
   bench.give({ type: 'renew', call: 1 })
   bench.say({ command: 'PONG', nonce: download(bench, 15) })
   download(bench, 14)
@@ -217,7 +213,7 @@ test('renew() times out on a busy connection once a later PING has been answered
 })
 
 test('renewals without a response back off, and a success restores the usual schedule', (t) => {
-  const bench = loggedIn(true, { ...renewing, expiresInMs: 60_000 })
+  const bench = loggedIn(true, { expiresInMs: 60_000 })
   const renewalSeconds = (seconds: number): number[] =>
     Array.from({ length: seconds }, (_, second) => second + 1).flatMap((second) => {
       repeat(bench, 1, () => bench.give({ type: 'progress' }))
@@ -230,7 +226,7 @@ test('renewals without a response back off, and a success restores the usual sch
 
 test("a gap refetches a room's members only if the server may have begun to read them", (t) => {
   const subscriptionsAfter = (order: readonly ('GAP' | 'SUBSCRIBED')[]): number => {
-    const bench = loggedIn(true, { features: ['ack', 'resume', 'topics', 'retained', 'rooms'] })
+    const bench = loggedIn(true)
     bench.give({ type: 'room', does: 'watch', topic: 'hall', watch: 1 })
     const { id, filters } = lines(bench).find(({ command }) => command === 'SUBSCRIBE')!
     const gap = { from: 1, to: 5, missed: 0, lineage: [['1.root#1', 5]] }

@@ -85,29 +85,6 @@ test('publishing to an invalid topic fails locally', (t) => {
   t.like(bench.take()[0], { type: 'failed', mayHaveHappened: false, info: 'a topic must not contain + or #' })
 })
 
-test('a message with a topic is never sent to a server without topics, which would broadcast it', (t) => {
-  const old = welcomeLine({ features: ['ack', 'resume', 'servers'] })
-  const bench = new CoreBench()
-  bench.give({ type: 'start' })
-  bench.give({ type: 'connected' })
-  bench.say(old)
-  bench.take()
-  bench.give({ type: 'publish', ticket: 1, activity: {}, topic: 'a' })
-  t.like(bench.take()[0], {
-    type: 'failed',
-    mayHaveHappened: false,
-    info: 'this server does not support topics',
-  })
-  bench.give({ type: 'disconnected' })
-  bench.give({ type: 'publish', ticket: 2, activity: {}, topic: 'a' })
-  bench.give({ type: 'connected' })
-  bench.take()
-  bench.say(old)
-  const effects = bench.take()
-  t.deepEqual(linesIn(effects), [])
-  t.true(effects.some(({ type }) => type === 'disconnect'))
-})
-
 test('LOGIN has broadcasts: false if the client opts out of broadcasts', (t) => {
   const bench = new CoreBench({ broadcasts: false })
   bench.give({ type: 'start' })

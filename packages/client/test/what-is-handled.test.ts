@@ -90,9 +90,9 @@ test('messages that LOGIN_SUCCESS reports as missed cause a gap event', async (t
 })
 
 /** A named client that has handled one message, and has not confirmed it. */
-function afterOneMessage(welcome = {}): CoreBench {
+function afterOneMessage(): CoreBench {
   const bench = new CoreBench({ username: 'aaron', secret: 'x' })
-  bench.logIn(welcome)
+  bench.logIn()
   bench.say(broadcastLine({ index: 1, n: 1 }))
   bench.give({ type: 'handled', epoch: asEpoch('1.root#1'), index: 1 })
   bench.take()
@@ -114,19 +114,17 @@ for (const when of ['before', 'after'])
       { command: { command: 'DELIVERED', index: 1 } },
       { command: { command: 'LOGOUT' } },
     ])
-    bench.give({ type: 'disconnected' })
+    bench.say({ command: 'LOGOUT_SUCCESS' })
     t.deepEqual(bench.takeAll('stop'), [{ type: 'stop', error: undefined }])
   })
 
-const confirming = { features: ['ack', 'resume', 'logout'] }
-
 test('close waits for the server to confirm the logout, and otherwise logs out again at the next server', (t) => {
-  const bench = afterOneMessage(confirming)
+  const bench = afterOneMessage()
   bench.give({ type: 'close', gracefully: true })
   bench.give({ type: 'disconnected' })
   bench.give({ type: 'connected' })
   t.deepEqual(bench.takeAll('stop'), [])
-  bench.say(welcomeLine({ ...confirming, at: 1, lineage: [['1.root#1', 1]] }))
+  bench.say(welcomeLine({ at: 1, lineage: [['1.root#1', 1]] }))
   t.like(bench.takeAll('send'), [
     { command: { command: 'DELIVERED', index: 1 } },
     { command: { command: 'LOGOUT' } },
@@ -136,7 +134,7 @@ test('close waits for the server to confirm the logout, and otherwise logs out a
 })
 
 test('a close does not take back a session that another program has taken over', (t) => {
-  const bench = afterOneMessage(confirming)
+  const bench = afterOneMessage()
   bench.give({ type: 'close', gracefully: true })
   bench.say({ command: 'AUTHENTICATION_FAIL', code: 'session-taken-over', info: 'taken over' })
   t.deepEqual(bench.takeAll('stop'), [{ type: 'stop', error: undefined }])

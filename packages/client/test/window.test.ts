@@ -49,15 +49,3 @@ test('a client that logs in with a full receive queue drops incoming messages, a
   bench.give({ type: 'reading', paused: false })
   t.true(bench.take().some(({ type }) => type === 'disconnect'))
 })
-
-test('with a server that lacks window-based flow control, the client pauses the socket and returns no credit', (t) => {
-  const bench = new CoreBench({ window: 2 })
-  bench.give({ type: 'start' })
-  bench.give({ type: 'connected' })
-  t.is(linesIn(bench.take())[0]!['window'], 2)
-  bench.say(welcomeLine({ features: ['ack', 'resume'] }))
-  hear(bench, 1, 4)
-  t.deepEqual(returned(bench), [])
-  bench.give({ type: 'reading', paused: true })
-  t.deepEqual(bench.take(), [{ type: 'pause' }])
-})

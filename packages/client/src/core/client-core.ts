@@ -21,7 +21,6 @@ import { Presence } from './presence.js'
 import { Publishing } from './publishing.js'
 import { ReadFlow } from './read-flow.js'
 import { Receiving } from './receiving.js'
-import { refusalCodeOf } from './refusal-code.js'
 import { RemovalWatches } from './removal-watches.js'
 import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
@@ -37,6 +36,7 @@ import {
   filtersOf,
   infoOf,
   onlineListOf,
+  refusalCodeOf,
   type Fields,
 } from './server-lines.js'
 import { ServerSearch } from './server-search.js'
@@ -84,8 +84,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       windowCredit: this.#windowCredit,
       liveness: this.#liveness,
       own: this.#own,
-      serverHasTopics: () => this.#login.serverHasTopics,
-      serverHasRetained: () => this.#login.serverHasRetained,
       publisher: () => this.#login.session?.publisher,
     }
     const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#onConnectionEnded() }))
@@ -98,9 +96,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const publishing = (this.#publishing = new Publishing({
       ...shared,
       search,
-      serverHasRaw: () => this.#login.serverHasRaw,
-      serverHasProperties: () => this.#login.serverHasProperties,
-      isServerStrict: () => this.#login.isServerStrict,
       beginAnew: () => this.#login.beginAnew(),
       onSettled: () => this.#closing.advance(),
     }))
@@ -223,7 +218,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'connect-failed':
         return this.#search.connectFailed(input.info)
       case 'disconnected':
-        if (this.#closing.hasLoggedOut && !this.#login.serverConfirmsLogout) return this.#stop(undefined)
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#onReconnectHint()
@@ -429,7 +423,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
    * message committed in between, unless the cause can pass: a full quota, or a login that has worked before.
    */
   #refused(name: string, info: string, code: RefusalCode | undefined): void {
-    if (code === 'unknown-command') this.#ownSecret.unsupported(info)
     if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
     const mayPass = isTemporary(code) || code === 'no-room' || (this.#login.wasOnline && !this.isOnline)
     // Stop instead of resuming, or two programs would keep taking the session from each other.
@@ -473,7 +466,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   #returnCredit(): void {
-    if (!this.#search.isOnline || !this.#login.serverHasTopics || this.#closing.hasLoggedOut) return
+    if (!this.#search.isOnline || this.#closing.hasLoggedOut) return
     const count = this.#windowCredit.take(this.#readFlow.mustReturn)
     if (count > 0) this.#outbox.send({ command: 'RECEIVED', count })
   }

@@ -1,7 +1,7 @@
 /**
  * Closes the client gracefully. A named user's read position must be committed, or the next login redelivers handled
  * messages. So the client waits for LOGOUT_SUCCESS, and confirms its position again at the next server if a redirect, a
- * timeout or the end of the connection comes first. An older server only closes the connection.
+ * timeout or the end of the connection comes first.
  */
 import { isTemporary, type RefusalCode } from '@jwp/protocol'
 import type { LogProgress } from './log-progress.js'

@@ -5,8 +5,7 @@
 import type { PublisherId } from '@jwp/protocol'
 import { GroupMember, type GroupMemberNeeds } from './group-member.js'
 import type { ConsumerInput } from './inputs.js'
-import { refusalCodeOf } from './refusal-code.js'
-import { broadcastOf, infoOf, isCount, type Fields } from './server-lines.js'
+import { broadcastOf, infoOf, isCount, refusalCodeOf, type Fields } from './server-lines.js'
 
 export interface ConsumingNeeds extends GroupMemberNeeds {
   readonly publisher: () => PublisherId | undefined
@@ -26,7 +25,7 @@ export class Consuming {
   readonly #needs: ConsumingNeeds
   /** Keyed by consumer number. */
   readonly #members = new Map<number, GroupMember>()
-  #server: 'none' | 'without-groups' | 'with-groups' = 'none'
+  #isOnline = false
   #lastId = 0
   #announced: Announced | undefined
 
@@ -54,14 +53,14 @@ export class Consuming {
     this.#removeEnded()
   }
 
-  loggedIn(hasGroups: boolean): void {
-    this.#server = hasGroups ? 'with-groups' : 'without-groups'
+  loggedIn(): void {
+    this.#isOnline = true
     for (const member of this.#members.values()) this.#join(member)
     this.#removeEnded()
   }
 
   disconnected(): void {
-    this.#server = 'none'
+    this.#isOnline = false
     this.#announced = undefined
     for (const member of this.#members.values()) member.disconnected()
     this.#removeEnded()
@@ -109,9 +108,7 @@ export class Consuming {
   }
 
   #join(member: GroupMember): void {
-    if (this.#server === 'none' || !member.wantsToJoin) return
-    if (this.#server === 'with-groups') member.join(++this.#lastId)
-    else member.refused('this server does not support consumer groups: upgrade it', 'unknown-command')
+    if (this.#isOnline && member.wantsToJoin) member.join(++this.#lastId)
   }
 
   #removeEnded(): void {

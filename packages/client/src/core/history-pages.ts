@@ -5,8 +5,7 @@
 import type { ClientCommand, PublisherId, RefusalCode } from '@jwp/protocol'
 import type { Broadcast, HistoryOutcome } from './effects.js'
 import type { Outbox } from './outbox.js'
-import { refusalCodeOf } from './refusal-code.js'
-import { broadcastOf, filtersOf, infoOf, type Fields } from './server-lines.js'
+import { broadcastOf, filtersOf, infoOf, refusalCodeOf, type Fields } from './server-lines.js'
 
 type Request = Extract<ClientCommand, { command: 'CHECK_RETAINED' | 'HISTORY' | 'READ_RETAINED' }>
 
@@ -26,8 +25,7 @@ export class HistoryPages {
   readonly #callbacks = new Map<number, (outcome: HistoryOutcome) => void>()
   /** The ids of unanswered requests on this connection, including cancelled ones. */
   readonly #inFlight = new Set<number>()
-  /** The current server's capabilities, or undefined while offline. */
-  #server: { readonly hasHistory: boolean; readonly hasRetained: boolean } | undefined
+  #isOnline = false
   /** The messages of the page being received, which the next HISTORY_END completes. */
   #messages: Broadcast[] = []
   #hasUnreadable = false
@@ -51,13 +49,13 @@ export class HistoryPages {
     this.#open.delete(id)
   }
 
-  loggedIn(hasHistory: boolean, hasRetained: boolean): void {
-    this.#server = { hasHistory, hasRetained }
+  loggedIn(): void {
+    this.#isOnline = true
     this.#send()
   }
 
   disconnected(): void {
-    this.#server = undefined
+    this.#isOnline = false
     this.#inFlight.clear()
     this.#messages = []
     this.#hasUnreadable = false
@@ -110,20 +108,13 @@ export class HistoryPages {
   }
 
   #send(): void {
-    if (this.#server === undefined) return
+    if (!this.#isOnline) return
     const { outbox, own } = this.#needs
-    const { hasHistory, hasRetained } = this.#server
     for (const [id, request] of this.#open) {
       if (this.#inFlight.size >= maxInFlight) return
       if (this.#inFlight.has(id)) continue
-      const isHistory = request.command === 'HISTORY'
-      if (isHistory ? hasHistory : hasRetained) {
-        this.#inFlight.add(id)
-        outbox.send(request.command === 'READ_RETAINED' ? { ...request, afterId: own.settledUpTo } : request)
-      } else {
-        const info = `this server does not support ${isHistory ? 'history' : 'reading retained messages'}: upgrade it`
-        this.#settle(id, { info, code: 'unknown-command' })
-      }
+      this.#inFlight.add(id)
+      outbox.send(request.command === 'READ_RETAINED' ? { ...request, afterId: own.settledUpTo } : request)
     }
   }
 }

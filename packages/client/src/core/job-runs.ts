@@ -10,7 +10,7 @@ export interface Delivery {
   readonly membership: number
   readonly job: number
   readonly attempt: number
-  /** The lease id, or undefined if the server is too old to send one. */
+  /** The lease id, or undefined if the consumer cannot resume its jobs. */
   readonly lease: string | undefined
   readonly broadcast: Broadcast
 }

@@ -17,8 +17,6 @@ const restingPingEveryMs = 24_000
 const localPongWaitMs = 250
 /** Outlasts a stall of 4 s, and the TCP retransmission timeout that follows it. */
 const restingPongWaitMs = 8_000
-/** The heartbeat timeout assumed of a server that does not tell its own. */
-const usualServerLimitMs = 30_000
 /** A download extends the wait for an acknowledgement up to this. */
 const maxAckWaitMs = 300_000
 
@@ -63,7 +61,7 @@ export class Liveness {
   /** While paused: when the last PING was sent. */
   #pausedPingMs = 0
   #roundTripMs = 0
-  #serverLimitMs: number | undefined
+  #serverLimitMs = Infinity
 
   constructor({ limits, restsWhenIdle = false }: Pick<ClientOptions, 'limits' | 'restsWhenIdle'>) {
     this.#limits = limits
@@ -73,7 +71,7 @@ export class Liveness {
 
   /** Whether the client has only been receiving for so long that the server's PING is overdue, and its timeout near. */
   get owesLife(): boolean {
-    return this.#downloadMs - this.#wroteMs >= 0.8 * (this.#serverLimitMs ?? usualServerLimitMs)
+    return this.#downloadMs - this.#wroteMs >= 0.8 * this.#serverLimitMs
   }
 
   /** The time that the connection took to open is the estimate of its round trip. */
@@ -81,8 +79,8 @@ export class Liveness {
     this.#roundTripMs = tookMs
   }
 
-  /** Resets the timeouts for a new connection. `serverLimitMs` is the server's heartbeat timeout, if known. */
-  begin(nowMs: number, serverLimitMs: number | undefined): void {
+  /** Resets the timeouts for a new connection. `serverLimitMs` is the server's heartbeat timeout. */
+  begin(nowMs: number, serverLimitMs: number): void {
     this.heard(nowMs)
     this.#wroteMs = nowMs
     this.#ackWait = this.#doubt = undefined
@@ -229,7 +227,7 @@ export class Liveness {
    * tab with one timer a minute redials at its first.
    */
   #overdueMs(): number {
-    if (!this.#rests || this.#serverLimitMs === undefined) return Infinity
+    if (!this.#rests) return Infinity
     return this.#quietMs + Math.max(restingPingEveryMs, 0.75 * this.#serverLimitMs) + this.#pongWaitMs()
   }
 

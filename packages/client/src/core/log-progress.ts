@@ -35,7 +35,7 @@ export class LogProgress {
   readonly cursors: Cursors
   /** Whether the program has handled any message. Always false for anonymous users. */
   hasHandled = false
-  #serverHasCursors = false
+  #usesCursors = false
   #furthest: LogIndex = 0
   #rewoundAtMs = -Infinity
 
@@ -86,8 +86,8 @@ export class LogProgress {
    * Starts a connection at the end of `lineage`.
    * @param isUnconfirmed that position has yet to be confirmed to the server
    */
-  begin(lineage: Lineage, isUnconfirmed: boolean, serverHasCursors = false): void {
-    this.#serverHasCursors = serverHasCursors
+  begin(lineage: Lineage, isUnconfirmed: boolean, usesCursors: boolean): void {
+    this.#usesCursors = usesCursors
     this.#furthest = this.furthest
     if (lineageEnd(lineage) < this.#seen.end) this.#rewound(lineageEnd(lineage))
     this.#seen.startAt(lineage)
@@ -156,7 +156,7 @@ export class LogProgress {
 
   confirm(): void {
     const index = this.#confirmable
-    const cursors = (this.#serverHasCursors ? this.cursors.apartFrom(index) : []).map(([filter, at]) =>
+    const cursors = (this.#usesCursors ? this.cursors.apartFrom(index) : []).map(([filter, at]) =>
       at > index ? ([filter, at, this.#seen.epochAt(at)!] as const) : ([filter, at] as const),
     )
     const hasChanged = this.#confirmations.isBehind(index) || cursors.length > 0
@@ -172,11 +172,11 @@ export class LogProgress {
   }
 
   /**
-   * The highest log index that the client may report as handled. If the server cannot store a position per filter, this
-   * must not be ahead of the slowest subscription.
+   * The highest log index that the client may report as handled. Without the feature `cursors`, this must
+   * not be ahead of the slowest subscription.
    */
   get #confirmable(): LogIndex {
-    return this.#serverHasCursors ? this.#handled.end : Math.min(this.#handled.end, this.cursors.lowest)
+    return this.#usesCursors ? this.#handled.end : Math.min(this.#handled.end, this.cursors.lowest)
   }
 
   nextDeadlineMs(): number {

@@ -27,10 +27,10 @@ import type { Renewal } from './renewal.js'
 import type { RetryBudget } from './retry-budget.js'
 import type { WindowCredit } from './window-credit.js'
 import type { Rooms } from './rooms.js'
-import { welcomeOf, type Fields, type Welcome } from './server-lines.js'
+import { featuresOf, welcomeOf, type Fields, type Welcome } from './server-lines.js'
 import type { ServerSearch } from './server-search.js'
 import type { Session } from './saved-session.js'
-import { loginCommand } from './session.js'
+import { loginCommand, requestedFeatures } from './session.js'
 import type { Subscribing } from './subscribing.js'
 
 export interface LoginNeeds {
@@ -38,26 +38,15 @@ export interface LoginNeeds {
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'send' | 'report'>
   readonly search: ServerSearch
-  readonly own: Pick<
-    OwnMessages,
-    | 'hasTopics'
-    | 'hasRawFrom'
-    | 'hasPropertiesFrom'
-    | 'hasWithdrawnFrom'
-    | 'needsRetainedFrom'
-    | 'settledUpTo'
-    | 'canResumeAt'
-    | 'resumeAt'
-    | 'renumber'
-  >
+  readonly own: Pick<OwnMessages, 'settledUpTo' | 'canResumeAt' | 'resumeAt' | 'renumber'>
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'isNew' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
   readonly consuming: Pick<Consuming, 'loggedIn'>
   readonly rooms: Pick<Rooms, 'loggedIn'>
-  readonly renewal: Pick<Renewal, 'loggedIn' | 'loggingIn' | 'maxAgeMs'>
+  readonly renewal: Pick<Renewal, 'granted' | 'loggingIn' | 'maxAgeMs'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
-  readonly subscribing: Pick<Subscribing, 'cursorsAhead' | 'isEmpty' | 'takeForLogin' | 'loggedIn' | 'missed'>
+  readonly subscribing: Pick<Subscribing, 'cursorsAhead' | 'takeForLogin' | 'loggedIn' | 'missed'>
   readonly presence: Pick<Presence, 'listed'>
   readonly liveness: Pick<Liveness, 'begin'>
   readonly readFlow: Pick<ReadFlow, 'openWindow'>
@@ -78,12 +67,6 @@ export class Login {
   #wasOnline = false
   /** The name that the last server has confirmed. */
   #username: string | undefined
-  #serverHasTopics = false
-  #serverHasRaw = false
-  serverHasProperties = false
-  serverHasRetained = false
-  isServerStrict = false
-  serverConfirmsLogout = false
 
   constructor(needs: LoginNeeds) {
     this.#needs = needs
@@ -98,15 +81,6 @@ export class Login {
 
   get wasOnline(): boolean {
     return this.#wasOnline
-  }
-
-  /** Whether the current or most recent server supports topics. */
-  get serverHasTopics(): boolean {
-    return this.#serverHasTopics
-  }
-
-  get serverHasRaw(): boolean {
-    return this.#serverHasRaw
   }
 
   /** Sends LOGIN. Call when the connection has opened. */
@@ -152,32 +126,30 @@ export class Login {
   }
 
   succeeded(fields: Fields): void {
-    const { search, own, progress, stop } = this.#needs
-    const welcome = welcomeOf(fields)
-    if (welcome === undefined) return search.leave('it does not support the features ack and resume')
+    const { options, search, own, progress, stop } = this.#needs
     const { phase } = search
     if (phase.is !== 'logging-in') return
-    const { version } = welcome
-    if (version === undefined || highestInCommon(clientProtocolVersions, version) === undefined) {
-      const info = noVersionInCommon('this client', clientProtocolVersions, 'the server', version)
-      return this.#wasOnline
-        ? search.leave(info)
-        : stop({ kind: 'login-failed', info, code: 'unsupported-version' })
+    const granted = featuresOf(fields)
+    const lacking = requestedFeatures(options).filter((feature) => !granted.includes(feature))
+    if (lacking.length > 0) {
+      const { hostname, port } = phase.endpoint
+      return this.#unsupported(
+        `the server at ${hostname}:${port} is too old for this client (it lacks ${lacking.join(', ')}): upgrade it to JWP 0.4.0 or later`,
+      )
     }
+    const welcome = welcomeOf(fields)
+    if (welcome === undefined) return search.leave('it does not speak the protocol')
+    const { version } = welcome
+    if (highestInCommon(clientProtocolVersions, version) === undefined)
+      return this.#unsupported(
+        noVersionInCommon('this client', clientProtocolVersions, 'the server', version),
+      )
     // No server checks this for a new session, which would publish the waiting messages under the other name.
     if (this.#session === undefined && this.#isOtherUser(welcome))
       return stop({ kind: 'login-failed', info: forOtherThan(this.#username), code: 'bad-session' })
     this.#username = welcome.username
     this.#retries.loggedIn()
     this.#needs.ownSecret.takeTicket(fields)
-    this.#serverHasTopics = welcome.hasTopics
-    this.#serverHasRaw = welcome.hasRaw
-    this.serverHasProperties = welcome.hasProperties === true
-    this.serverHasRetained = welcome.hasRetained === true
-    this.serverConfirmsLogout = welcome.hasLogout === true
-    this.isServerStrict = welcome.isStrict === true
-    const lacking = this.#missingFeature(welcome)
-    if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)
     const resumed = this.#session !== undefined
     // This process gets its own publisher id, even in a session that another process started.
     this.#session = { token: welcome.session, publisher: welcome.publisher }
@@ -186,32 +158,17 @@ export class Login {
     if (!resumed && progress.hasBegun) return search.reconnect('reconnecting to resume the new session')
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
     this.#goOnline(phase, welcome, resumed)
-    this.#needs.renewal.loggedIn(fields)
+    this.#needs.renewal.granted(fields)
   }
 
   #isOtherUser({ username }: Welcome): boolean {
     return username !== undefined && this.#username !== undefined && username !== this.#username
   }
 
-  /** A feature that the client needs and this server lacks, if any. */
-  #missingFeature({
-    hasTopics,
-    hasRefusals,
-    hasRaw,
-    hasProperties,
-    hasRetained,
-    expect,
-  }: Welcome): string | undefined {
-    const { own, subscribing, options } = this.#needs
-    if (!hasRefusals && own.hasWithdrawnFrom(expect)) return 'refusals'
-    if (!hasRaw && own.hasRawFrom(expect)) return 'raw payloads'
-    if (!hasProperties && own.hasPropertiesFrom(expect)) return 'message properties'
-    if (!hasRetained && own.needsRetainedFrom(expect)) return 'expirySeconds, or ifLast with a raw payload'
-    if (hasTopics) return undefined
-    // A server without topics would broadcast a topic's messages to all clients.
-    if (own.hasTopics || !subscribing.isEmpty) return 'topics'
-    // A server without topics does not support devices either, and would send this device the user's shared backlog.
-    return options.device === undefined ? undefined : 'devices'
+  /** Only the first login gives up, since a cluster that has served this client may have other servers that can. */
+  #unsupported(info: string): void {
+    if (this.#wasOnline) this.#needs.search.leave(info)
+    else this.#needs.stop({ kind: 'login-failed', info, code: 'unsupported-version' })
   }
 
   /** Completes the login and goes online. */
@@ -224,7 +181,7 @@ export class Login {
     search.loggedIn(phase)
     this.#needs.liveness.begin(this.#needs.time.nowMs, welcome.silenceLimitMs)
     this.#needs.windowCredit.begin()
-    if (welcome.hasTopics && options.window !== undefined) this.#needs.readFlow.openWindow()
+    if (options.window !== undefined) this.#needs.readFlow.openWindow()
     // Part of the backlog expired while the client was offline.
     if (hasLost) outbox.report({ event: 'gap', from: 1, to: welcome.at, missed: welcome.missed })
     const { username } = welcome
@@ -243,9 +200,9 @@ export class Login {
     this.#beforeRestore = undefined
     this.#wasOnline = true
     this.#needs.ownSecret.loggedIn()
-    this.#needs.history.loggedIn(welcome.hasHistory, this.serverHasRetained)
-    this.#needs.consuming.loggedIn(welcome.hasGroups)
-    this.#needs.rooms.loggedIn(welcome.hasRooms === true)
+    this.#needs.history.loggedIn()
+    this.#needs.consuming.loggedIn()
+    this.#needs.rooms.loggedIn()
     // Confirm the client's log position now, or the next login would report the same lost messages again.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()
     own.resumeAt(welcome.expect)

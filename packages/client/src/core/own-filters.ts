@@ -7,10 +7,6 @@ export class OwnFilters {
   /** Filters that the server has confirmed. */
   readonly #confirmed = new Set<string>()
 
-  get isEmpty(): boolean {
-    return this.#holders.size === 0
-  }
-
   isHeld(filter: string): boolean {
     return this.#holders.has(filter)
   }

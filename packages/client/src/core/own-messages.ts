@@ -94,31 +94,6 @@ export class OwnMessages {
     return this.#firstId + this.#kept.length - 1
   }
 
-  /** Whether any stored message has a topic. */
-  get hasTopics(): boolean {
-    return this.#kept.some(({ topic }) => topic !== undefined)
-  }
-
-  /** Whether any message from id `expect` on is withdrawn. */
-  hasWithdrawnFrom(expect: number): boolean {
-    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ refusal }) => refusal !== undefined)
-  }
-
-  /** Whether any message from id `expect` on has a raw payload. */
-  hasRawFrom(expect: number): boolean {
-    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ isRaw }) => isRaw)
-  }
-
-  /** Whether any message from id `expect` on has properties. */
-  hasPropertiesFrom(expect: number): boolean {
-    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ properties }) => properties)
-  }
-
-  /** Whether any message from id `expect` on needs the server feature `retained`. */
-  needsRetainedFrom(expect: number): boolean {
-    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(needsRetainedFeature)
-  }
-
   /** The highest acknowledged message id. */
   get settledUpTo(): number {
     return this.#settledUpTo
@@ -349,14 +324,6 @@ export class OwnMessages {
     this.#firstId += count
   }
 }
-
-/** A server without the `retained` feature would ignore the expiry or the condition. */
-export const needsRetainedFeature = ({
-  expirySeconds,
-  ifLast,
-  isRaw,
-}: Pick<OwnMessage, 'expirySeconds' | 'ifLast' | 'isRaw'>): boolean =>
-  expirySeconds !== undefined || (isRaw === true && ifLast !== undefined)
 
 /** Whether the message was definitely refused, in which case its caller has already been told. */
 const isSurelyRefused = (message: OwnMessage | undefined): boolean => message?.refusal?.isDoubtful === false

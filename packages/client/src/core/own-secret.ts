@@ -52,10 +52,7 @@ export class OwnSecret {
     return this.#ticket
   }
 
-  /**
-   * Stores the ticket from LOGIN_SUCCESS or PASSWD_SUCCESS. An older server issues none, and the current ticket stays
-   * valid.
-   */
+  /** Stores the ticket from LOGIN_SUCCESS or PASSWD_SUCCESS, if it has one. */
   takeTicket({ ticket }: Fields): void {
     if (typeof ticket === 'string') this.#ticket = ticket
   }
@@ -88,14 +85,6 @@ export class OwnSecret {
     const isUndecided = code === 'outcome-unknown'
     if (isUndecided) this.#fallback = this.#pendingChange.new
     this.#end({ info, mayHaveHappened: isUndecided })
-  }
-
-  /**
-   * Handles an unknown-command error. It must concern PASSWD, the only command that the client sends without knowing
-   * from the server's feature list that it is supported.
-   */
-  unsupported(info: string): void {
-    this.refused(`the secret was not changed: this server does not support PASSWD (${info})`)
   }
 
   /** After a rejected login, switches to the other possible password. Returns false if there is none. */

@@ -14,7 +14,7 @@ import type { ClientInput, Ticket } from './inputs.js'
 import type { Liveness } from './liveness.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
-import { needsRetainedFeature, type Abandoned, type OwnMessages } from './own-messages.js'
+import type { Abandoned, OwnMessages } from './own-messages.js'
 import type { RetryBudget } from './retry-budget.js'
 import { isCount, messagePlacesOf, refusalOf, type Fields } from './server-lines.js'
 import type { ServerSearch } from './server-search.js'
@@ -27,12 +27,6 @@ export interface PublishingNeeds {
   readonly own: OwnMessages
   readonly liveness: Pick<Liveness, 'sent' | 'progressed'>
   readonly retryBudget: Pick<RetryBudget, 'somethingWasLogged' | 'spendOnRefusal'>
-  /** Whether the current server supports topics. */
-  readonly serverHasTopics: () => boolean
-  readonly serverHasRaw: () => boolean
-  readonly serverHasProperties: () => boolean
-  readonly serverHasRetained: () => boolean
-  readonly isServerStrict: () => boolean
   /** Abandons the session and starts a new one. */
   readonly beginAnew: () => void
   /** Called when messages may have settled or failed. */
@@ -62,27 +56,16 @@ export class Publishing {
     timeoutMs,
     properties,
   }: Extract<ClientInput, { type: 'publish' }>): void {
-    const { outbox, own, time, search, serverHasRetained } = this.#needs
+    const { outbox, own, time } = this.#needs
     const untilMs = timeoutMs === undefined ? undefined : time.nowMs + Math.min(timeoutMs, maxTimeoutMs)
     const copy = copyActivity(
       activity,
       topic !== undefined,
       properties && utf8Length(JSON.stringify(properties)),
     )
-    const whyNot =
-      topic === undefined ? undefined : this.#topicError(topic, isRaw === true, properties !== undefined)
+    const whyNot = topic === undefined ? undefined : whyNoTopic(topic)
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
-    else if (
-      search.isOnline &&
-      !serverHasRetained() &&
-      needsRetainedFeature({ expirySeconds, ifLast, isRaw })
-    )
-      outbox.failed(
-        ticket,
-        false,
-        'this server does not support expirySeconds, or ifLast with a raw payload: upgrade it',
-      )
     else if (
       !own.add({
         ticket,
@@ -115,11 +98,6 @@ export class Publishing {
       const { id, topic, retain, activity, isRaw, untilMs, ifLast, properties, isWithdrawn } = message
       if (isWithdrawn) {
         outbox.send({ command: 'WITHDRAW', id })
-        continue
-      }
-      // An older server would ignore the condition.
-      if (ifLast !== undefined && !this.#needs.isServerStrict()) {
-        this.#withdraw(id, 'malformed', 'ifLast needs a cluster in strict mode')
         continue
       }
       const about = {
@@ -257,16 +235,6 @@ export class Publishing {
     const { outbox } = this.#needs
     for (const { ticket } of sent) outbox.failed(ticket, true, info, code)
     for (const { ticket } of unsent) outbox.failed(ticket, false, info, code)
-  }
-
-  #topicError(topic: string, isRaw: boolean, hasProperties: boolean): string | undefined {
-    if (hasProperties && this.#needs.search.isOnline && !this.#needs.serverHasProperties())
-      return 'this server does not support message properties: upgrade it'
-    if (isRaw && this.#needs.search.isOnline && !this.#needs.serverHasRaw())
-      return 'this server does not support raw payloads: upgrade it'
-    if (this.#needs.search.isOnline && !this.#needs.serverHasTopics())
-      return 'this server does not support topics'
-    return whyNoTopic(topic)
   }
 }
 

@@ -21,7 +21,6 @@ export interface RemovalWatchesNeeds {
   readonly outbox: Pick<Outbox, 'pending' | 'push' | 'report'>
   readonly history: Pick<HistoryPages, 'request'>
   readonly subscribing: Pick<Subscribing, 'fetchRetained'>
-  readonly serverHasRetained: () => boolean
 }
 
 type Cause = NonNullable<Broadcast['removed']>
@@ -144,7 +143,7 @@ export class RemovalWatches {
     if (this.needs.time.nowMs >= this.#mergeDeadlineMs) this.#stopAwaitingMerge()
     if (this.#watches.size === 0) return
     for (const effect of this.needs.outbox.pending) this.#observe(effect)
-    if (!isOnline || !this.needs.serverHasRetained()) return
+    if (!isOnline) return
     for (const watch of this.#outdated)
       if (watch.isLive && this.needs.subscribing.fetchRetained(watch.subscription, messagesOf(watch)))
         this.#outdated.delete(watch)
@@ -174,7 +173,6 @@ export class RemovalWatches {
       if (watch === undefined) return
       watch.isLive = true
       this.#suspect(watch, 'unknown')
-      this.#warnIfUnsupported()
     }
   }
 
@@ -193,7 +191,7 @@ export class RemovalWatches {
   #reported(event: ClientEvent): void {
     if (event.event !== 'online' && event.event !== 'rewound' && event.event !== 'gap') return
     this.checkAll('unknown')
-    if (event.event === 'online') return this.#warnIfUnsupported()
+    if (event.event === 'online') return
     if (event.event === 'rewound') this.#mergeDeadlineMs = this.needs.time.nowMs + mergeWithinMs
     // After a truncation, mark the retained messages that a merge may append again. After a gap, clear the marks: a
     // message that was appended again within the gap will never arrive.
@@ -201,11 +199,6 @@ export class RemovalWatches {
       for (const value of values.values())
         value.isTruncated =
           event.event === 'rewound' && (value.isTruncated || value.message.index > event.index)
-  }
-
-  #warnIfUnsupported(): void {
-    const info = 'this server does not mark retained messages or report their removal: upgrade it'
-    if (!this.needs.serverHasRetained()) this.needs.outbox.report({ event: 'warning', info })
   }
 
   #suspect(watch: Watch, cause: Cause): void {

@@ -1,13 +1,9 @@
-/**
- * Renews a login on the open connection, before it expires or when the program asks. A server that does not support
- * renewal ends the login when it expires, and the client then logs in again.
- */
+/** Renews a login on the open connection, before it expires or when the program asks. */
 import type { RefusalCode } from '@jwp/protocol'
 import type { Liveness } from './liveness.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
-import { refusalCodeOf } from './refusal-code.js'
-import { infoOf, isCount, type Fields } from './server-lines.js'
+import { infoOf, isCount, refusalCodeOf, type Fields } from './server-lines.js'
 
 /**
  * A renewal starts when half of the remaining time has passed, but at most this long before expiry. If it fails or
@@ -35,7 +31,6 @@ export class Renewal {
   #expiresMs = Infinity
   #dueMs = Infinity
   #hasWarned = false
-  #serverRenews = false
   /**
    * The number of unanswered LOGIN and RENEW commands. Their responses carry no request id, so a `renew` call waits
    * until this is 0.
@@ -84,12 +79,6 @@ export class Renewal {
   loggingIn(): void {
     this.#sent.push(...this.#waiting.splice(0))
     this.#unanswered = 1
-  }
-
-  loggedIn(fields: Fields): void {
-    const { features } = fields
-    this.#serverRenews = Array.isArray(features) && features.includes('renewal')
-    this.granted(fields)
   }
 
   /** Handles LOGIN_SUCCESS or RENEW_SUCCESS. */
@@ -146,9 +135,7 @@ export class Renewal {
   }
 
   #serveWaiting(): void {
-    if (this.#waiting.length === 0 || this.#unanswered > 0 || !this.#needs.isOnline()) return
-    if (this.#serverRenews) this.#send()
-    else this.#needs.logInAgain('reconnecting to renew the login')
+    if (this.#waiting.length > 0 && this.#unanswered <= 0 && this.#needs.isOnline()) this.#send()
   }
 
   /** Sends RENEW. The driver adds the token, or the password if that comes from a function. */

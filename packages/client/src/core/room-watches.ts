@@ -73,10 +73,6 @@ export class RoomWatches {
       this.needs.outbox.push({ type: 'room-unwatched', watch: watch.number, failure })
   }
 
-  fail(failure: Refusal): void {
-    for (const topic of this.#byTopic.keys()) this.unwatch(topic, failure)
-  }
-
   /** @returns the rooms that are no longer watched */
   denied(filters: readonly string[], { reason, why }: Fields): string[] {
     const rooms = filters.map(roomOf).filter((topic, k) => filters[k] === memberTopicOf(topic, '+'))

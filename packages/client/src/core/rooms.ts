@@ -7,9 +7,8 @@ import type { Broadcast } from './effects.js'
 import type { RoomInput } from './inputs.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
-import { refusalCodeOf } from './refusal-code.js'
 import { RoomWatches, type RoomWatchesNeeds } from './room-watches.js'
-import { infoOf, type Fields } from './server-lines.js'
+import { infoOf, refusalCodeOf, type Fields } from './server-lines.js'
 
 export interface RoomsNeeds extends RoomWatchesNeeds {
   readonly options: Pick<ClientOptions, 'resumes'>
@@ -40,7 +39,7 @@ export class Rooms {
    * it.
    */
   readonly #confirmed = new Map<string, readonly number[]>()
-  #server: 'none' | 'without-rooms' | 'with-rooms' = 'none'
+  #isOnline = false
   #lastId = 0
   #inFlight = 0
   #isUsed = false
@@ -82,15 +81,15 @@ export class Rooms {
     if (membership.inFlight === undefined) this.#unsent.add(membership)
   }
 
-  loggedIn(hasRooms: boolean): void {
-    this.#server = hasRooms ? 'with-rooms' : 'without-rooms'
+  loggedIn(): void {
+    this.#isOnline = true
     // Send the room memberships at once. A closing client sends LOGOUT next, which removes it only from the rooms that
     // this server knows about.
     this.flush()
   }
 
   disconnected(): void {
-    this.#server = 'none'
+    this.#isOnline = false
     this.#watches.disconnected()
     this.#byId.clear()
     this.#inFlight = 0
@@ -104,9 +103,8 @@ export class Rooms {
   /** Sends the pending requests to join, update, leave and watch rooms. Call after each input to the core. */
   flush(): void {
     if (!this.#isUsed) return
-    if (this.#server === 'without-rooms') this.#failAll()
-    if (this.#server === 'with-rooms') for (const membership of this.#unsent) this.#send(membership)
-    this.#watches.flush(this.#server === 'with-rooms')
+    if (this.#isOnline) for (const membership of this.#unsent) this.#send(membership)
+    this.#watches.flush(this.#isOnline)
   }
 
   answered(name: 'ROOM_FAILED' | 'ROOM_UPDATED', fields: Fields): void {
@@ -174,17 +172,6 @@ export class Rooms {
       ...{ command: 'JOIN_ROOM', id, topic, state: JSON.parse(state) as unknown },
       ...(graceMs !== undefined && { graceMs }),
     })
-  }
-
-  #failAll(): void {
-    const failure = refusal('unknown-command', 'this server does not support rooms: upgrade it')
-    this.#watches.fail(failure)
-    for (const topic of this.#confirmed.keys()) this.#release(topic)
-    for (const membership of this.#byTopic.values()) {
-      this.#answer(membership.calls, failure)
-      this.#lost(membership, failure)
-      this.#forget(membership)
-    }
   }
 
   #lost(membership: Membership, { info }: Refusal): void {

@@ -5,6 +5,7 @@
 import {
   epochNumber,
   notPublishedReasons,
+  refusalCodes,
   versionRangeFrom,
   type VersionRange,
   type Endpoint,
@@ -16,6 +17,7 @@ import {
   type MessagePlace,
   type NotPublishedReason,
   type PublisherId,
+  type RefusalCode,
   type SessionToken,
   type Timestamp,
 } from '@jwp/protocol'
@@ -42,23 +44,10 @@ export interface Welcome {
   readonly servers: readonly Endpoint[]
   /** The online users, if the server has listed them. */
   readonly online: OnlineList | undefined
-  /** The protocol version that the server uses on this connection; undefined if invalid. */
-  readonly version: VersionRange | undefined
-  /** The server supports topics. One that does not would broadcast every message to all clients. */
-  readonly hasTopics: boolean
-  /** The server can refuse individual messages, and accepts WITHDRAW for their ids. */
-  readonly hasRefusals: boolean
-  readonly hasHistory: boolean
-  readonly hasRaw: boolean
-  readonly hasGroups: boolean
-  /** The server confirms a logout once it is committed. */
-  readonly hasLogout?: true
-  readonly hasRooms?: true
-  readonly hasProperties?: true
-  readonly hasRetained?: true
-  readonly isStrict?: true
-  /** The server's heartbeat timeout for this client, if it has told it. */
-  readonly silenceLimitMs?: number
+  /** The protocol version that the server uses on this connection. */
+  readonly version: VersionRange
+  /** The server's heartbeat timeout for this client. */
+  readonly silenceLimitMs: number
   /** The number of backlog messages that expired before this login. */
   readonly missed: number
   /** The log index after which the expired messages start, or 0 if unknown. */
@@ -67,7 +56,7 @@ export interface Welcome {
   readonly places: readonly MessagePlace[]
   /** The device's durable filters, including those created by other processes. */
   readonly durable: readonly string[]
-  /** The durable filters that have their own position; undefined if the server keeps one cursor per device. */
+  /** The durable filters that have their own position; undefined without the feature `cursors`. */
   readonly cursors: ReadonlyMap<string, LogIndex> | undefined
 }
 
@@ -79,13 +68,18 @@ export interface OnlineList {
   readonly isDenied?: boolean
 }
 
-/** Parses LOGIN_SUCCESS. Returns undefined if the server lacks the required session features. */
+/** The features that LOGIN_SUCCESS grants. */
+export const featuresOf = ({ features }: Fields): readonly unknown[] =>
+  Array.isArray(features) ? features : []
+
+/** Parses LOGIN_SUCCESS. Returns undefined if it is invalid. */
 export function welcomeOf(fields: Fields): Welcome | undefined {
-  const { username, session, publisher, expect, at, missed, missedAfter, features, silenceLimitMs } = fields
-  const has = (feature: string): boolean => Array.isArray(features) && features.includes(feature)
+  const { username, session, publisher, expect, at, missed, missedAfter, silenceLimitMs } = fields
+  const version = versionRangeFrom(fields['version'])
   const lineage = lineageOf(fields['lineage'])
   if (typeof session !== 'string' || typeof publisher !== 'string' || lineage === undefined) return undefined
   if (!isCount(expect) || expect < 1 || !isCount(at)) return undefined
+  if (version === undefined || !isCount(silenceLimitMs)) return undefined
   return {
     username: typeof username === 'string' ? username : undefined,
     session: session as SessionToken,
@@ -95,23 +89,13 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     lineage,
     servers: endpointsOf(fields['servers']),
     online: onlineListOf(fields),
-    version: versionRangeFrom(fields['version']),
-    hasTopics: has('topics'),
-    hasRefusals: has('refusals'),
-    hasHistory: has('history'),
-    hasRaw: has('raw'),
-    hasGroups: has('groups'),
-    ...(has('logout') && { hasLogout: true }),
-    ...(has('rooms') && { hasRooms: true }),
-    ...(has('properties') && { hasProperties: true }),
-    ...(has('retained') && { hasRetained: true }),
-    ...(fields['strict'] === true && { isStrict: true }),
-    ...(isCount(silenceLimitMs) && { silenceLimitMs }),
+    version,
+    silenceLimitMs,
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
     places: messagePlacesOf(fields),
     durable: filtersOf({ filters: fields['durable'] }),
-    cursors: has('cursors') ? cursorsOf(fields) : undefined,
+    cursors: featuresOf(fields).includes('cursors') ? cursorsOf(fields) : undefined,
   }
 }
 
@@ -236,6 +220,10 @@ export function isCount(value: unknown): value is number {
 
 export function infoOf(fields: Fields): string {
   return typeof fields['info'] === 'string' ? fields['info'] : 'no reason given'
+}
+
+export function refusalCodeOf({ code }: Fields): RefusalCode | undefined {
+  return refusalCodes.find((each) => each === code)
 }
 
 export function lineageOf(value: unknown): Lineage | undefined {

@@ -1,5 +1,5 @@
 /** Builds the LOGIN command that starts or resumes a session. */
-import { clientProtocolVersions, type ClientCommand, type Lineage } from '@jwp/protocol'
+import { clientProtocolVersions, type ClientCommand, type Feature, type Lineage } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
 import type { Session } from './saved-session.js'
 
@@ -18,50 +18,44 @@ export interface Progress {
   readonly maxAgeMs: number | undefined
 }
 
+export function requestedFeatures({ discovers, presence, cursors, device }: ClientOptions): Feature[] {
+  return [
+    'ack',
+    'resume',
+    'servers',
+    'topics',
+    'places',
+    'refusals',
+    'tickets',
+    'renewal',
+    'history',
+    'raw',
+    'groups',
+    'logout',
+    'rooms',
+    'properties',
+    'retained',
+    'progress',
+    ...(discovers === false ? (['pinned'] as const) : []),
+    ...(presence ? (['presence'] as const) : []),
+    ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
+  ]
+}
+
 /** Without a `session`, the server starts a new one. */
 export function loginCommand(
-  {
-    username,
-    secret,
-    ackLevel,
-    presence,
-    broadcasts,
-    device,
-    window,
-    holder,
-    cursors,
-    discovers,
-  }: ClientOptions,
+  options: ClientOptions,
   session: Session | undefined,
   { lineage, settledUpTo, filters, cursorsAhead, ticket, maxAgeMs }: Progress,
 ): ClientCommand {
+  const { username, secret, ackLevel, broadcasts, device, window, holder } = options
   return {
     command: 'LOGIN',
     ...(username === '' ? {} : { username }),
     ...(secret === undefined ? {} : { secret }),
     ...(ticket === undefined ? {} : { ticket }),
     ...(maxAgeMs === undefined ? {} : { maxAgeMs }),
-    features: [
-      'ack',
-      'resume',
-      'servers',
-      'topics',
-      'places',
-      'refusals',
-      'tickets',
-      'renewal',
-      'history',
-      'raw',
-      'groups',
-      'logout',
-      'rooms',
-      'properties',
-      'retained',
-      'progress',
-      ...(discovers === false ? (['pinned'] as const) : []),
-      ...(presence ? (['presence'] as const) : []),
-      ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
-    ],
+    features: requestedFeatures(options),
     versions: clientProtocolVersions,
     ackLevel,
     holder,

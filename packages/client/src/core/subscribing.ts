@@ -18,11 +18,9 @@ type Choice = Extract<ClientInput, { type: 'subscribe' | 'unsubscribe' }>
 export interface SubscribingNeeds {
   readonly options: Pick<ClientOptions, 'username' | 'cursors'>
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
-  readonly search: Pick<ServerSearch, 'isOnline' | 'leave'>
+  readonly search: Pick<ServerSearch, 'isOnline'>
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
   readonly progress: Pick<LogProgress, 'cursors' | 'end' | 'expectsRepeats' | 'furthest'>
-  /** Whether the current server supports topics. */
-  readonly serverHasTopics: () => boolean
 }
 
 export class Subscribing {
@@ -40,18 +38,13 @@ export class Subscribing {
     this.#needs = needs
   }
 
-  /** Whether the program has no subscriptions. */
-  get isEmpty(): boolean {
-    return this.#filters.isEmpty
-  }
-
   /** Whether the program may be waiting for a server to confirm a subscription. */
   get awaitsAnswers(): boolean {
     return this.#openings.awaitAnswers
   }
 
   choose(input: Choice): void {
-    const { search, serverHasTopics } = this.#needs
+    const { search } = this.#needs
     const { type, filters, durable = false } = input
     if (type === 'subscribe') {
       this.#filters.hold(filters)
@@ -71,7 +64,6 @@ export class Subscribing {
       else cursors.close(input.subscription, (filter) => this.#durable.staysKept(filter))
     }
     if (!search.isOnline) return
-    if (!serverHasTopics()) return search.leave('it does not support topics')
     this.#reportSubscribed(this.#filters.confirmedOf(type === 'subscribe' ? filters : []))
     this.#sendChanges()
   }

@@ -362,8 +362,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * One page of past messages, oldest first: by default the newest 50. The request is repeated after a failover, and
    * does not affect subscriptions.
    *
-   * @throws BadOption for invalid arguments or a forged cursor, NotAllowed without permission, Refused if the server does
-   * not support history, NotConnected if the connection ends first
+   * @throws BadOption for invalid arguments or a forged cursor, NotAllowed without permission, NotConnected if the
+   * connection ends first
    * @example const page = await connection.history('chat/lobby', { limit: 20 })
    * @example if (page.more) await connection.history('chat/lobby', { before: page.cursor })
    */
@@ -380,8 +380,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * is repeated after a failover.
    *
    * @param options.signal cancels the read, which then rejects with the signal's reason
-   * @throws BadOption for an invalid topic, NotAllowed without permission to subscribe to it, Refused if the server is
-   * too old, NotConnected if the connection ends first
+   * @throws BadOption for an invalid topic, NotAllowed without permission to subscribe to it, NotConnected if the
+   * connection ends first
    * @example const lamp = await connection.retained('lamp/kitchen')
    */
   async retained<T = Activity>(
@@ -397,8 +397,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * acknowledges a job, and throwing retries it. The group keeps its jobs while it has no members.
    *
    * @returns once it has joined: no message that is published from then on is missed
-   * @throws BadOption, NotAllowed without permission, Refused (`code`: `group-conflict` for another filter, `no-room`,
-   * `unknown-command` for an old server), NotConnected if the connection is closed first
+   * @throws BadOption, NotAllowed without permission, Refused (`code`: `group-conflict` for another filter, `no-room`),
+   * NotConnected if the connection is closed first
    * @example await connection.consume('jobs/#', { group: 'mailer', concurrency: 4 }, (job) => mail(job.activity))
    */
   async consume<T = Activity>(
@@ -451,7 +451,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * client, with its Correlation Data.
    * @param activity a JSON object, or a string or bytes as for `sendRaw`
    * @throws BadOption if the message has neither a session nor a Response Topic, MessageRefused if the ACLs deny that
-   * topic to the requester, NotPublished if the requester's server is too old to check it; otherwise as `send`
+   * topic to the requester, NotPublished if it was stored without that check; otherwise as `send`
    * @example for await (const request of kettle) await connection.respond(request, { celsius: 96 })
    */
   respond(

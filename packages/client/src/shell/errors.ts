@@ -81,7 +81,7 @@ export class MessageRefused extends NotPublished {
    * @param reason `forbidden`: no permission to publish to the topic; `no-room`: a storage limit is reached;
    * `malformed`: the message is too large; `conflict`: its `ifLast` was not the topic's retained message
    * @param cursor with `conflict`: the cursor of the topic's retained message, or null if it has none. It is undefined
-   * if the server is too old to tell
+   * if the server cannot tell
    */
   constructor(
     message: string,

@@ -20,7 +20,7 @@ export interface ReplyTo {
   readonly topic: string
   /** The Correlation Data, in base64. */
   readonly correlationData?: string
-  /** Whether the ACLs let the requester direct a reply there. It is `unchecked` if the requester's server is too old. */
+  /** Whether the ACLs let the requester direct a reply there. It is `unchecked` in messages that JWP 0.1 stored. */
   readonly access: 'allowed' | 'denied' | 'unchecked'
 }
 

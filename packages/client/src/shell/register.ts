@@ -1,7 +1,6 @@
 /** Registering a user, whose name is unique in the cluster. */
-import { refusalCodeOf } from '@jwp/client/core'
 import type { DialTls } from '@jwp/lines'
-import type { Endpoint } from '@jwp/protocol'
+import { refusalCodes, type Endpoint } from '@jwp/protocol'
 import { checkRegisterOptions, tlsOf } from './check-options.js'
 import { endpointsFrom } from './addresses.js'
 import { dialTlsFrom } from './dial-tls.js'
@@ -79,7 +78,7 @@ function ask(
       else
         finish(
           new RegisterFailed(typeof info === 'string' ? info : 'the server refused', {
-            code: refusalCodeOf({ code, info }),
+            code: refusalCodes.find((each) => each === code),
           }),
         )
     }

@@ -11,7 +11,7 @@ export function replyAddressOf({
   n,
   replyTo,
 }: Pick<Broadcast, 'publisher' | 'n' | 'replyTo'>): Omit<ReplyTo, 'access'> | Error {
-  // A session's inbox needs no correlation data, so this works at servers of every release.
+  // A session's inbox needs no correlation data.
   const topic = answerTopicOf(publisher, n)
   if (topic !== undefined) return { topic }
   if (replyTo === undefined) return new BadOption('respond: this message is not a request')
@@ -22,5 +22,5 @@ export function replyAddressOf({
         `${about} is denied: the requester needs permission to subscribe to it and, unless it is its own inbox, to publish to it`,
         'forbidden',
       )
-    : new NotPublished(`${about} was not checked against the ACLs: upgrade the requester's server`)
+    : new NotPublished(`${about} was not checked against the ACLs when the request was stored`)
 }

@@ -43,8 +43,8 @@ export class Room<State = Activity> extends EventEmitter<RoomEvents<State>> {
   /** The room's members, by id. Each connection is a separate member, so one user may appear more than once. */
   readonly members: ReadonlyMap<string, RoomMember<State>>
   /**
-   * Resolves when `members` is complete. Rejects with NotAllowed without permission, with Refused for a full quota or an
-   * old server, and with NotConnected if the room or the connection is closed first. Awaiting it is optional.
+   * Resolves when `members` is complete. Rejects with NotAllowed without permission, with Refused for a full quota,
+   * and with NotConnected if the room or the connection is closed first. Awaiting it is optional.
    */
   readonly ready: Promise<void>
   readonly #handle: RoomHandle<State>

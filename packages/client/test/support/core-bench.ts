@@ -9,7 +9,7 @@ import {
   type ClientOptions,
   type SavedSession,
 } from '@jwp/client/core'
-import type { AckLevel, Activity, Endpoint } from '@jwp/protocol'
+import { features, type AckLevel, type Activity, type Endpoint } from '@jwp/protocol'
 
 export interface BenchOptions {
   readonly seeds?: readonly Endpoint[]
@@ -120,7 +120,8 @@ export function welcomeLine(fields: object = {}): object {
     command: 'LOGIN_SUCCESS',
     version: 1,
     info: 'logged in as user anonymous',
-    features: ['ack', 'resume', 'servers', 'topics'],
+    features,
+    silenceLimitMs: 30_000,
     session: 'ab'.repeat(16),
     publisher: 'me',
     expect: 1,

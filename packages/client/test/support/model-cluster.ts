@@ -165,6 +165,8 @@ export class ModelCluster {
     connection.toClient.push({
       command: 'LOGIN_SUCCESS',
       version: 1,
+      features: line['features'],
+      silenceLimitMs: 30_000,
       info: 'logged in',
       session: 'cd'.repeat(16),
       publisher,

@@ -72,7 +72,9 @@ export function answerNormally(line: Line, connection: LineConnection, server: S
       const resume = line['resume'] as { lineage: [string, number][] } | undefined
       const at = resume === undefined ? server.log.length : (resume.lineage.at(-1)?.[1] ?? 0)
       const expect = 1 + server.log.filter(({ publisher }) => publisher === 'me').length
-      connection.writeCommand(welcomeLine({ at, expect, lineage: lineageUpTo(at), servers: [] }))
+      connection.writeCommand(
+        welcomeLine({ features: line['features'], at, expect, lineage: lineageUpTo(at), servers: [] }),
+      )
       for (let index = at + 1; index <= server.log.length; index++)
         connection.writeCommand(broadcastLine({ index, ...server.log[index - 1]! }))
       return
@@ -86,6 +88,7 @@ export function answerNormally(line: Line, connection: LineConnection, server: S
       return connection.writeCommand({ command: 'ACTIVITY_ACK', id: n, level: 'logged' })
     }
     case 'LOGOUT':
+      connection.writeCommand({ command: 'LOGOUT_SUCCESS' })
       return connection.close()
   }
 }
