@@ -46,10 +46,10 @@ const exclusion = test.macro(async (t, one: Variant, other: Variant | { release:
 })
 
 test(
-  "glibc: the current version and release 873154ce respect each other's file locks",
+  "glibc: the current version and release 1e06946f respect each other's file locks",
   exclusion,
   {},
-  { release: '873154ce' },
+  { release: '1e06946f' },
 )
 test(
   "processes on Alpine and on glibc respect each other's file locks",

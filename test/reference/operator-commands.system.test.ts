@@ -167,11 +167,11 @@ test('every command works through an nginx at which TLS ends', async (t) => {
   await runEveryCommand(t, site, site.client, '')
 })
 
-test('during an upgrade, commands see old servers directly, and then through a new one', async (t) => {
+test('during an upgrade, commands see all servers through an old one, and then through a new one', async (t) => {
   const deployment = new JwpDeployment()
   const { site, jwp } = deployment
   const current = jwp.program
-  jwp.program = (await buildOf('fde71e2d')).jwp
+  jwp.program = (await buildOf('1e06946f')).jwp
   await deploy(t, deployment)
   await useContext(site, site.client, `-rh alpha -rp 3781 --tls-ca ${caFile}`)
   const seesAll = async (): Promise<void> => {

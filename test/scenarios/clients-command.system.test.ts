@@ -1,9 +1,8 @@
 /** `jwp clients` and `jwp topics` against real servers, and the older commands that must agree with them. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
 import { register } from '@jwp/client'
 import type { ClientAnswer, ClientPage, TopicPage } from '@jwp/protocol/internal'
-import { eventually, freePort } from '@jwp/transport'
+import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { callApi, operatorFlags } from '../support/operator-api.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
@@ -201,31 +200,5 @@ test.serial(
     await mqttAt(t, a, '$share/mailer/jobs', persistent)
     t.regex(await jwp('groups delete mailer --as bob'), /^0 done/)
     t.regex(await jwp('log --admin'), /bob: groups? delete mailer/)
-  },
-)
-
-test.serial(
-  'with a server too old for the client routes, the CLI gives a clear error and can still list users',
-  async (t) => {
-    const cluster = new RealCluster(t)
-    await cluster.startClock()
-    const real = await cluster.startServer('a', undefined, operatorFlags)
-    const answers: Record<string, object> = {
-      '/users': await fetch(`http://127.0.0.1:${real.port}/users`, {
-        headers: { authorization: `Bearer ${operatorFlags[1]}` },
-      }).then((response) => response.json() as object),
-      '/tree/code': { code: 'abc' },
-    }
-    const older = createServer(({ url = '' }, response) => {
-      if (url in answers) response.end(JSON.stringify(answers[url]))
-      else response.writeHead(404).end('try /healthz, /status or /metrics\n')
-    })
-    const port = await freePort()
-    await once(older.listen(port, 'localhost'), 'listening')
-    t.teardown(() => void older.close())
-    const { jwp } = commandsAt(cluster, port)
-    for (const line of ['clients', 'topics', 'dashboard --operator'])
-      t.regex(await jwp(line), new RegExp(`^5 error: the server does not support "jwp ${line}"`))
-    t.is(await jwp('users'), '0 no users online\n')
   },
 )

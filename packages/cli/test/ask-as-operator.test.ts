@@ -81,17 +81,22 @@ test('events that differ only in their id are each reported exactly once', (t) =
   t.deepEqual(result, ['a.1', 'a.2', 'b.1'])
 })
 
-test("jwp events prints the other servers' events if one server is too old to report them", async (t) => {
-  const statusAt = (port: number | undefined, children: readonly object[]): string =>
-    JSON.stringify({ status: { id: `${port}#1`, hostname: '127.0.0.1', port, ancestry: [], children } })
-  const old = await fakeServer(t, ({ url, socket }, response) =>
-    url === '/users' ? response.end(statusAt(socket.localPort, [])) : response.writeHead(404).end(),
-  )
-  const { host, port } = await fakeServer(t, ({ url, socket }, response) => {
-    if (url === '/users') response.end(statusAt(socket.localPort, [{ address: old }]))
-    else response.end(`${JSON.stringify(url === '/servers?status' ? {} : { ...login, eventId: 'a.1' })}\n`)
+test("jwp events prints the other servers' events if one server fails to report them", async (t) => {
+  const servers = [1, 2].map((port) => ({
+    status: { id: `${port}#1`, name: `s${port}`, hostname: 'jwp.test', port },
+  }))
+  const { host, port } = await fakeServer(t, ({ url, headers }, response) => {
+    if (url === '/servers?status') response.end(JSON.stringify({ servers, self: 's1' }))
+    else if (JSON.stringify([url, headers]).includes('s2')) response.writeHead(502).end()
+    else response.end(`${JSON.stringify({ ...login, eventId: 'a.1' })}\n`)
   })
   const result = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
   t.regex(result.stdout, /"event":"login"/)
-  t.regex(result.stderr, new RegExp(`cannot read events from \\S+:${old.port}`))
+  t.regex(result.stderr, /cannot read events from \S*s2/)
+})
+
+test('a command names the release that it needs if a server lacks its route', async (t) => {
+  const { host, port } = await fakeServer(t, (_request, response) => response.writeHead(404).end())
+  const result = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
+  t.regex(result.stderr, /the server does not support .*\ntry: .*JWP 0\.4\.0 or later/)
 })

@@ -14,13 +14,12 @@ test('a healthy tree has no findings', (t) => {
   t.deepEqual(whats([root, child]), [])
 })
 
-test("jwp doctor reports a risk if servers differ in retention, or a server's options cannot be compared", (t) => {
+test('jwp doctor reports a risk if servers differ in retention', (t) => {
   const keeping = (value: string) => ({ settings: [{ flag: '--retention-age', value, isAdvisory: true }] })
   const first = { ...root, ...keeping('1min') }
   t.deepEqual(whats([first, { ...child, ...keeping('2min') }]), [
     'risk: --retention-age differs: 1min at a; 2min at b',
   ])
-  t.deepEqual(whats([first, child]), ['risk: b runs an older release: its options cannot be compared'])
 })
 
 test('the advice for an unreachable clock is to restart it with its previous storage flags', (t) => {

@@ -8,7 +8,6 @@ import { SignJWT, type JWTPayload } from 'jose'
 import { connect, LoginFailed, NotAllowed, register, type Connection } from '@jwp/client'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { eventually, until } from '@jwp/transport'
-import { refusalCodeOf } from '#dist/core/refusal-code.js'
 import { LoginRetries } from '#dist/core/login-retries.js'
 import { addressOf, join, collectTexts, start, startTree } from './support/real-tree.js'
 
@@ -251,12 +250,10 @@ test('an expired token is fetched again from the token function, and login fails
 test('a client that has been online retries expired tokens indefinitely, with backoff', (t) => {
   const retries = new LoginRetries({ hasTokenFunction: true })
   retries.loggedIn()
-  const pauses = Array.from({ length: 2_000 }, () =>
-    retries.pauseMsAfter(refusalCodeOf({ info: 'the token is not good: it has expired' })),
-  )
+  const pauses = Array.from({ length: 2_000 }, () => retries.pauseMsAfter('bad-token'))
   t.deepEqual([...new Set(pauses)], [100, 200, 400, 800, 1_600, 3_200, 5_000])
   retries.loggedIn()
-  t.is(retries.pauseMsAfter(refusalCodeOf({ info: 'ann is banned: spam' })), undefined)
+  t.is(retries.pauseMsAfter('banned'), undefined)
 })
 
 test('a token with 1,000 group ids works in the library, in a header and in a URL', async (t) => {

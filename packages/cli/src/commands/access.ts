@@ -7,7 +7,7 @@ import { operatorOptions } from '../shared/access/operator-options.js'
 import { operatorName } from '../shared/access/operator-name.js'
 import { CliFailure } from '../shared/failure/cli-failure.js'
 import { warnIfLiteral } from '../shared/options/literal-filter.js'
-import { needsLevel4, ruleText, type AclRule } from '../actions/rules/acl-rule.js'
+import { ruleText, type AclRule } from '../actions/rules/acl-rule.js'
 import { print, printJson } from '../shared/terminal/print.js'
 
 const verdicts: Readonly<Record<string, Verdict>> = { allow: 'allow', deny: 'deny', reset: 'default' }
@@ -58,14 +58,14 @@ export default operatorCommand({
       const { printSettings } = await import('../actions/rules/print-settings.js')
       return printSettings(server, json)
     }
-    const { aclStore, listRules, supportsLevel4 } = await import('../actions/rules/acl-store.js')
+    const { aclStore, listRules } = await import('../actions/rules/acl-store.js')
     if (action === 'export' || action === 'apply') {
       if (filter !== undefined || who !== undefined || literal)
         throw CliFailure.usage(
           `"${action}" covers all rules in one file, and takes no filter, --who or --literal`,
         )
       const { runFileAction } = await import('../actions/rules/run-file-action.js')
-      return runFileAction(server, await aclStore(server, operatorName(settings.as)), {
+      return runFileAction(await aclStore(server, operatorName(settings.as)), {
         action,
         path: may,
         dryRun,
@@ -84,11 +84,6 @@ export default operatorCommand({
         await users.warnIfUnknown(rule)
       }
       if (rule.verdict !== 'default' && !literal) warnIfLiteral(rule.filter)
-      if (needsLevel4(rule) && !(await supportsLevel4(server)))
-        throw CliFailure.failed(
-          'placeholders, --who users and group rules need feature level 4, which this server does not support',
-          'upgrade all servers, then run jwp level 4',
-        )
       const { index } = await server.ask('/access', { ...rule, exact: true, by: operatorName(settings.as) })
       return print(`done: applies after log index ${index}`)
     }

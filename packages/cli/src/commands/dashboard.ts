@@ -37,16 +37,7 @@ export default operatorCommand({
         '--url must be an http or https address',
         'jwp dashboard --url https://jwp.example',
       )
-    const { code, scope } = await server.ask<{ code: unknown; scope?: unknown }>(
-      '/tree/code',
-      operator ? { operator } : {},
-    )
-    // An older server ignores `operator` in the request, and issues a login code that grants only the tree view.
-    if (operator && scope !== 'operator')
-      throw CliFailure.unreachable(
-        'the server does not support "jwp dashboard --operator"',
-        'upgrade the server, or omit --operator to see the tree',
-      )
+    const { code } = await server.ask<{ code: unknown }>('/tree/code', operator ? { operator } : {})
     const { host, port, tls } = server.place
     const origin = `${tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`
     const base = new URL(url ?? origin).href.replace(/(\/tree)?\/*$/, '')

@@ -55,7 +55,7 @@ export default operatorCommand({
     if (action === 'export' || action === 'apply') {
       const { retentionStore } = await import('../actions/rules/retention-store.js')
       const { runFileAction } = await import('../actions/rules/run-file-action.js')
-      return runFileAction(server, retentionStore(server, operatorName(as)), {
+      return runFileAction(retentionStore(server, operatorName(as)), {
         action,
         path: filter,
         dryRun,

@@ -21,16 +21,6 @@ export function stalledDiskFindings(servers: readonly ServerStatus[]): Finding[]
     }))
 }
 
-export function uncomparedFindings(servers: readonly ServerStatus[]): Finding[] {
-  const older = servers.filter(({ settings }) => settings === undefined)
-  if (older.length === servers.length) return []
-  return older.map(({ name }) => ({
-    kind: 'risk',
-    what: `${name} runs an older release: its options cannot be compared`,
-    next: 'check that --access and the other shared options match, and upgrade it',
-  }))
-}
-
 export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
   const all = servers.flatMap(({ name, settings = [] }) => settings.map((setting) => ({ name, ...setting })))
   return [...new Set(all.map(({ flag }) => flag))].flatMap((flag): Finding[] => {

@@ -2,13 +2,7 @@
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server/internal'
 import { backlogFindings } from './backlog-findings.js'
-import {
-  lostFindings,
-  settingFindings,
-  stalledDiskFindings,
-  strictFindings,
-  uncomparedFindings,
-} from './cluster-findings.js'
+import { lostFindings, settingFindings, stalledDiskFindings, strictFindings } from './cluster-findings.js'
 import { historyFindings, lossFindings } from './loss-findings.js'
 import { machineFindings, type Finding } from './machine-findings.js'
 import { quotaFindings } from './quota-findings.js'
@@ -38,7 +32,6 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
     ...spareFindings(servers),
     ...settingFindings(servers),
     ...stalledDiskFindings(servers),
-    ...uncomparedFindings(servers),
   )
   for (const server of servers.filter(({ role, strict }) => role === 'orphan' && strict === undefined))
     wrong(`${server.name} cannot find a parent`, 'check its log for rejected or failed join attempts')

@@ -69,7 +69,7 @@ async function targetFinder(settings: EventsSettings): Promise<FindTargets> {
 }
 
 /**
- * Fetches each server's recent events, skipping servers that are too old or unreachable.
+ * Fetches each server's recent events, skipping servers that are unreachable.
  * @throws CliFailure if all servers fail
  */
 async function lastOfAll(targets: readonly OperatorTarget[], last: number): Promise<EventLine[]> {

@@ -27,10 +27,3 @@ export const needsLiteralFlag = (rule: AclRule): boolean =>
 
 export const hasPlaceholders = ({ filter, literal }: AclRule): boolean =>
   literal !== true && /(^|\/)\{(user|client)\}(\/|$)/.test(filter)
-
-/**
- * Whether this rule needs feature level 4. A rule with a placeholder does, because an older server would store the
- * placeholder as plain text. Removing such a rule (verdict `default`) is safe at any level.
- */
-export const needsLevel4 = (rule: AclRule): boolean =>
-  rule.who === 'users' || rule.may === 'group' || (rule.verdict !== 'default' && hasPlaceholders(rule))

@@ -1,10 +1,9 @@
 /** Reads and changes a cluster's ACL rules through the operator API. */
-import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { OperatorClient } from '../../shared/access/operator-answer.js'
 import { failureAt } from '../../shared/config/yaml-file.js'
 import { aclFormat } from './acl-file.js'
 import { planAcl } from './acl-plan.js'
-import { hasPlaceholders, needsLevel4, ruleText, type AclRule } from './acl-rule.js'
+import { hasPlaceholders, ruleText, type AclRule } from './acl-rule.js'
 import { itemOf } from './changes.js'
 import { ListedUsers } from './listed-users.js'
 import { valuesIn } from './rule-file.js'
@@ -18,7 +17,6 @@ export async function aclStore(server: OperatorClient, by: string): Promise<Rule
     format: aclFormat,
     describe: ruleText,
     plan: (current, desired) => planAcl(current, desired, settings?.access !== 'closed'),
-    levelOf: (rule) => (rule.filter === clientsTopic ? levelSix : needsLevel4(rule) ? 4 : 1),
     async checkFile(root, path) {
       for (const { text, line } of valuesIn(root, aclFormat, 'who')) {
         const whyNot = await users.whyNot(text)
@@ -37,9 +35,5 @@ export async function aclStore(server: OperatorClient, by: string): Promise<Rule
 
 export async function listRules(server: OperatorClient): Promise<AclRule[]> {
   const { rules } = await server.ask<{ rules: AclRule[] }>('/access')
-  if (!rules.some(hasPlaceholders) || (await supportsLevel4(server))) return rules
-  return rules.map((rule) => (hasPlaceholders(rule) ? { ...rule, literal: true } : rule))
+  return rules
 }
-
-export const supportsLevel4 = async (server: OperatorClient): Promise<boolean> =>
-  (await server.ask<{ newest: number }>('/level')).newest >= 4

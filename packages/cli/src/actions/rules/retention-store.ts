@@ -1,6 +1,5 @@
 /** Reads and changes a cluster's retention policies through the operator API. */
-import { levelOfKind, policyFlags } from '@jwp/protocol'
-import { clientsTopic, levelSix } from '@jwp/protocol/internal'
+import { policyFlags } from '@jwp/protocol'
 import type { OperatorClient } from '../../shared/access/operator-answer.js'
 import { normalised, retentionFormat } from './retention-file.js'
 import { planRetention, type Policy } from './retention-plan.js'
@@ -19,7 +18,6 @@ export const retentionStore = (server: OperatorClient, by: string): RuleStore<Po
   describe: (policy) =>
     `${policy.filter} ${policyFlags(policy).replace(String(Number.MAX_SAFE_INTEGER), 'unlimited')}`,
   plan: planRetention,
-  levelOf: ({ filter }) => (filter === clientsTopic ? levelSix : levelOfKind.policy),
   async list() {
     const { policies } = await server.ask<Listing>('/retention')
     return policies.map(({ filter, ageMs, messages, bytes }) =>

@@ -8,8 +8,6 @@ export interface RuleStore<Item> {
   describe(item: Item): string
   /** Phases of changes, in an order that is safe to interrupt anywhere. */
   plan(current: RuleSet<Item>, desired: RuleSet<Item>): Change<Item>[][]
-  /** The feature level that the item needs. */
-  levelOf(item: Item): number
   /** Checks a valid file against the cluster. @throws CliFailure that names the line */
   checkFile?(root: YamlValue, path: string): Promise<void>
   list(): Promise<Item[]>

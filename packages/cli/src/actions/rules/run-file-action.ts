@@ -1,11 +1,10 @@
 /** The actions `export` and `apply` of `jwp access` and `jwp retention`. */
 import { visibleText } from '@jwp/protocol'
-import type { OperatorClient } from '../../shared/access/operator-answer.js'
 import { readYamlFile, ruleFileLimits } from '../../shared/config/yaml-file.js'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { warnIfLiteral } from '../../shared/options/literal-filter.js'
 import { print, printJson } from '../../shared/terminal/print.js'
-import { changesBetween, itemOf, peakSize, setOf, type Change } from './changes.js'
+import { changesBetween, peakSize, setOf, type Change } from './changes.js'
 import { executePlan } from './execute-plan.js'
 import { ruleFileText, rulesIn } from './rule-file.js'
 import type { RuleStore } from './rule-store.js'
@@ -19,7 +18,6 @@ interface FileAction {
 
 /** @throws CliFailure */
 export async function runFileAction<Item extends { readonly filter: string }>(
-  server: OperatorClient,
   store: RuleStore<Item>,
   { action, path, dryRun = false, json = false }: FileAction,
 ): Promise<void> {
@@ -38,7 +36,6 @@ export async function runFileAction<Item extends { readonly filter: string }>(
   for (const { before, after } of changes) if (before === undefined) warnIfLiteral(after!.filter)
   const phases = store.plan(current, desired)
   checkCapacity(store, peakSize(current.size, phases.flat()))
-  await checkLevel(server, store, phases.flat())
   if (!json) printDifference(store, changes)
   const index = dryRun ? undefined : await executePlan(store, current, phases)
   if (!json) return print(summaryOf(changes, index))
@@ -54,22 +51,6 @@ function checkCapacity<Item>({ format: { list, maxItems } }: RuleStore<Item>, pe
     throw CliFailure.failed(
       `a safe order of these changes needs ${peak} ${list} at once, and the limit is ${maxItems}; nothing was changed`,
       `remove ${peak - maxItems} of the old ${list} first, or apply the changes in smaller parts`,
-    )
-}
-
-async function checkLevel<Item>(
-  server: OperatorClient,
-  store: RuleStore<Item>,
-  steps: readonly Change<Item>[],
-): Promise<void> {
-  const items = steps.map(itemOf).filter((item) => store.levelOf(item) > 1)
-  if (items.length === 0) return
-  const { speaks } = await server.ask<{ speaks: number }>('/level')
-  const item = items.find((each) => store.levelOf(each) > speaks)
-  if (item !== undefined)
-    throw CliFailure.failed(
-      `"${store.describe(item)}" needs feature level ${store.levelOf(item)}, which some servers do not support; nothing was changed`,
-      `upgrade all servers, then run jwp level ${store.levelOf(item)}`,
     )
 }
 

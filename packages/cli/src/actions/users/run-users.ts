@@ -89,7 +89,7 @@ async function listOnline(request: UsersRequest): Promise<void> {
     process.stderr.write(`${counted(unlisted, 'anonymous connection')} not shown: see "jwp clients"\n`)
 }
 
-/** Counts anonymous connections. Returns 0 for an older server that cannot count them. */
+/** Counts anonymous connections. Returns 0 if the server cannot, since the list of users does not depend on it. */
 const countAnonymous = (server: OperatorClient): Promise<number> =>
   server.ask<ClientPage>(`/clients?user=${anonymous}&limit=1`).then(
     ({ total }) => total,

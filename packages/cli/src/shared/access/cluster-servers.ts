@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Endpoint, ServerStatus } from '@jwp/protocol'
 import { isLoopbackHost } from '@jwp/protocol'
-import { walkNetwork, type SilentServer, type ServersAnswer } from '@jwp/server/internal'
+import type { ServersAnswer, SilentServer } from '@jwp/server/internal'
 import {
   askAsOperator,
   findLocalServer,
@@ -10,7 +10,7 @@ import {
   type OperatorTarget,
   type TargetOptions,
 } from './ask-as-operator.js'
-import { isRefusal, operatorAnswer } from './operator-answer.js'
+import { isRefusal, operatorAnswer, unsupported } from './operator-answer.js'
 
 export interface ListedTarget {
   readonly status: ServerStatus
@@ -88,10 +88,9 @@ export class ClusterServers {
 
   async #listAt(entry: OperatorTarget, signal: AbortSignal): Promise<ServerList> {
     const response = await askAsOperator(entry, '/servers?status', undefined, { signal })
-    if (response.code === 404) return this.#dialEach(entry, signal)
     const answer = operatorAnswer(response, 'GET /servers', 'jwp tree') as unknown as ServersAnswer
     const { self, silent = [], isProxied = false } = answer
-    if (self === undefined) return this.#dialEach(entry, signal)
+    if (self === undefined) throw unsupported('GET /servers')
     const servers = answer.servers.map(({ status }) => ({
       status: status!,
       target: this.#wayTo(status!, entry),
@@ -105,21 +104,6 @@ export class ClusterServers {
     const token = local?.name === name ? (local.operatorToken ?? this.#asked.token) : undefined
     if (token === undefined) return { ...entry, relayTo: name }
     return operatorTarget({ host: hostname, port, token, tls: entry.tls }, '')
-  }
-
-  /** A server of an earlier release relays no requests, so each server must be reachable from here. */
-  async #dialEach(entry: OperatorTarget, signal: AbortSignal): Promise<ServerList> {
-    const servers = new Map<string, ListedTarget>()
-    const { failures, silent } = await walkNetwork([{ ...entry, secret: '' }], async ({ host, port }) => {
-      const target = operatorTarget({ ...this.#asked, host, port }, '')
-      const response = await askAsOperator(target, '/users', undefined, { signal })
-      const status = operatorAnswer(response, 'GET /users', 'jwp tree')['status'] as ServerStatus
-      if (!servers.has(status.id)) servers.set(status.id, { status, target })
-      return status
-    })
-    if (failures.length > 0) throw failures[0]
-    const listed = [...servers.values()]
-    return { servers: listed, silent, self: listed[0]!.status.name, isProxied: false }
   }
 
   /** A loopback address in a remote server's answer refers to that server's machine. */

@@ -124,11 +124,15 @@ function refusal(
     )
   if (/plain HTTP request was sent to HTTPS port/.test(text))
     return CliFailure.refused('this proxy requires TLS', 'pass --tls, or its CA as --tls-ca')
-  return CliFailure.unreachable(
-    `the server does not support "${command}"`,
-    'jwp tree, to check server versions',
-  )
+  return unsupported(command)
 }
+
+/** The answer is not that of a current server. */
+export const unsupported = (command: string): CliFailure =>
+  CliFailure.unreachable(
+    `the server does not support "${command}"`,
+    'check that the address is that of a server with JWP 0.4.0 or later',
+  )
 
 function objectIn(text: string): Record<string, unknown> | undefined {
   try {
