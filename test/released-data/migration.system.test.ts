@@ -116,18 +116,3 @@ test.serial("another server's folder is not migrated", async (t) => {
   const fixture = new Format1(t)
   await fixture.assertRefused(await fixture.attempt(['--name', 'x']), /belongs to the server a, not to x/)
 })
-
-test.serial(
-  'a data folder is not migrated while a running server of release fe26327 holds its lock file',
-  async (t) => {
-    const fixture = new Format1(t)
-    const owner = fixture.cluster.startCommand('owner', 0, [process.execPath, '-e', 'process.stdin.resume()'])
-    const lock = join(fixture.folder, 'server.lock')
-    writeFileSync(lock, `${owner.child.pid} `)
-    await fixture.assertRefused(await fixture.attempt(), new RegExp(`process ${owner.child.pid} uses `))
-    t.is(readFileSync(lock, 'utf8'), `${owner.child.pid} `)
-    owner.child.kill('SIGKILL')
-    await owner.ended
-    await fixture.assertOpens()
-  },
-)

@@ -4,7 +4,7 @@
  *
  * It is a kernel lock on an open file beside the path. It ends with the process, however that exits, and works between
  * containers that cannot see each other's processes. The file is never removed, since a second process could then lock
- * a new one. Its content only names the holder (but see `pid-file.ts`).
+ * a new one. Its content only names the holder.
  */
 import {
   closeSync,
@@ -19,7 +19,6 @@ import {
 } from 'node:fs'
 import { hostname } from 'node:os'
 import { loadFileAddon } from './file-addon.js'
-import { liveOwnerOf } from './pid-file.js'
 
 export class LockedByProcess extends Error {
   /**
@@ -48,8 +47,6 @@ export function lockForProcess(path: string): () => void {
     const file = openSync(lockPath, constants.O_RDWR | constants.O_CREAT, 0o600)
     try {
       if (!tryLock(file)) throw new LockedByProcess(holderOf(lockPath), lockPath)
-      const owner = liveOwnerOf(file)
-      if (owner !== undefined) throw new LockedByProcess(`process ${owner}`, lockPath)
       if (isStillAt(lockPath, file)) return hold(file)
     } catch (error) {
       closeSync(file)
