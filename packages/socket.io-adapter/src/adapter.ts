@@ -238,9 +238,7 @@ export class JwpAdapter extends Adapter implements Receiver {
     const sockets = this.#recovery?.unseenBy(selected, entry) ?? selected
     switch (message.kind) {
       case 'emit':
-        // Ignore a packet with an id. It is a `socket.emit` with an acknowledgement, which only the adapter's first
-        // release publishes.
-        return message.packet.id === undefined ? this.#broadcasts.foreign(sockets, entry) : undefined
+        return this.#broadcasts.foreign(sockets, entry)
       case 'emit-with-ack': {
         const timeoutMs = message.to.flags?.timeout ?? link.settings.answerTimeoutMs
         const id = this.#broadcasts.expectAcks(sockets, timeoutMs, (value) =>

@@ -83,14 +83,11 @@ export class HeldSession {
     const state = this.isEnded ? 'ended' : wanted
     const [position, positionSent] = socket ? link.now : this.position
     return {
-      ...{
-        kind: 'session',
-        state,
-        ...this.identity,
-        offset: Number.MAX_SAFE_INTEGER,
-        position,
-        positionSent,
-      },
+      kind: 'session',
+      state,
+      ...this.identity,
+      position,
+      positionSent,
       merges: link.merges.count,
       membership: state === 'ended' ? { since: 0, joined: [], left: [] } : this.rooms.membership,
       data: state === 'ended' ? null : socket ? socket.data : this.data,
@@ -119,7 +116,7 @@ export class HeldSession {
     if (savedData === undefined || isSmall || changes.length > this.rooms.size) return this.whole('connected')
     const { key, generation } = this.identity
     const [position, positionSent] = this.link.now
-    const update = { kind: 'session', state: 'ended', key, generation, position, positionSent } as const
+    const update = { kind: 'session', key, generation, position, positionSent } as const
     return { ...update, changes, changedData: savedData === this.#savedData ? undefined : [data] }
   }
 

@@ -1,4 +1,4 @@
-/** What the nodes tell each other. Nodes of different releases share it, so it may only be extended. */
+/** What the nodes tell each other. Nodes of different releases share it, and read it from the history. */
 import { createHash } from 'node:crypto'
 import type { Broadcast } from '@jwp/client'
 import type { BroadcastFlags } from 'socket.io-adapter'
@@ -40,11 +40,6 @@ export interface SavedSession {
   sid: string
   /** Incremented by each recovery, so that late saves by the session's previous node are ignored. */
   generation: number
-  /**
-   * Read only by the adapter's first release, which takes a session from a running node if the client's offset exceeds
-   * this.
-   */
-  offset: number
   /** The timestamp up to which the saving node had applied the log. */
   position: number
   positionSent?: Point[1]
@@ -56,15 +51,11 @@ export interface SavedSession {
   data: unknown
 }
 
-/**
- * A session's changes since its previous save. `state` is `ended` so that the adapter's first release, which cannot
- * apply changes, does not recover an outdated session.
- */
+/** A session's changes since its previous save. */
 export interface SessionUpdate extends Pick<
   SavedSession,
   'generation' | 'key' | 'kind' | 'position' | 'positionSent'
 > {
-  state: 'ended'
   changes: RoomChange[]
   changedData?: [data: unknown] | undefined
 }
@@ -76,7 +67,6 @@ export type Command =
   | { kind: 'emit' | 'emit-with-ack'; to: Target; packet: Packet }
   | { kind: 'join' | 'leave'; to: Target; rooms: string[] }
   | { kind: 'disconnect'; to: Target; close: boolean }
-  /** A node on the adapter's first release ignores `roomsOnly` and `handover`, and answers as for `fetchSockets`. */
   | { kind: 'fetch'; to: Target; roomsOnly?: true; handover?: Handover }
   /**
    * Notices that the target sockets have missed commands. `lost`: a command could not be published. `gap`: the log may

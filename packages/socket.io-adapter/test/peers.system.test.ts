@@ -1,4 +1,4 @@
-/** The adapter beside the in-memory and Redis adapters, on the oldest and newest Socket.IO, and beside its first release. */
+/** The adapter beside the in-memory and Redis adapters, on the oldest and newest Socket.IO, and beside its last release. */
 import { execFile, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -57,7 +57,7 @@ test.before(async () => {
     await run(folder, 'npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund')
     await bundle(root, join(folder, 'adapter.cjs'))
   }
-  await run(root, 'git', 'archive', '--output', join(scratch, 'released.tar'), '873154ce', source)
+  await run(root, 'git', 'archive', '--output', join(scratch, 'released.tar'), '1e06946f', source)
   await run(scratch, 'tar', '-xf', 'released.tar')
   await bundle(scratch, join(scratch, 'newest/released.cjs'))
 })
