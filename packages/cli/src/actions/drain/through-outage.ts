@@ -1,7 +1,7 @@
 /** Repeats a drain's requests while a proxy or relaying server is too busy with the clients that the drain has moved. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { OperatorTarget } from '../../shared/access/ask-as-operator.js'
-import { mayTakeEffect } from '../../shared/access/unanswered.js'
+import { OutcomeUnknown } from '../../shared/access/unanswered.js'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { exitCodes } from '../../shared/failure/exit-codes.js'
 
@@ -27,4 +27,4 @@ export async function throughOutage<Answer>(
 const isRepeatable = (error: unknown): boolean =>
   error instanceof CliFailure &&
   error.exitCode === exitCodes.unreachable &&
-  !error.message.includes(mayTakeEffect)
+  !(error instanceof OutcomeUnknown)

@@ -6,7 +6,7 @@ import { fstatSync, fsyncSync } from 'node:fs'
 import { visibleJson, visibleText } from '@jwp/protocol'
 import type { OperatorClient } from '../../shared/access/operator-answer.js'
 import { operatorName } from '../../shared/access/operator-name.js'
-import { mayTakeEffect } from '../../shared/access/unanswered.js'
+import { OutcomeUnknown } from '../../shared/access/unanswered.js'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 import { exitCodes } from '../../shared/failure/exit-codes.js'
 import { printWarning } from '../../shared/terminal/print.js'
@@ -146,7 +146,7 @@ const runAgain = 'run the command again on this machine: it adds the rest, and p
 /** A check changes nothing, so the usual advice after an unanswered request does not apply. */
 function beforeAdding(cause: unknown): never {
   if (!(cause instanceof CliFailure) || cause.exitCode !== exitCodes.unreachable) throw cause
-  const why = cause.message.replace(mayTakeEffect, '')
+  const why = cause instanceof OutcomeUnknown ? cause.what : cause.message
   throw CliFailure.unreachable(`stopped before adding anyone: ${why}`, 'run the command again', cause)
 }
 

@@ -91,6 +91,8 @@ export interface OperatorRequest {
 export interface OperatorResponse {
   readonly code: number
   readonly text: string
+  /** The header `JWP-Error-Code`, which the port sets when it refuses a connection. */
+  readonly errorCode?: string | undefined
 }
 
 /**
@@ -112,7 +114,7 @@ export async function askAsOperator(
 export async function readResponse(response: IncomingMessage): Promise<OperatorResponse> {
   let text = ''
   for await (const part of response.setEncoding('utf8')) text += part
-  return { code: response.statusCode ?? 0, text }
+  return { code: response.statusCode ?? 0, text, errorCode: response.headersDistinct['jwp-error-code']?.[0] }
 }
 
 /**

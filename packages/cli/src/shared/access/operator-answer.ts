@@ -98,7 +98,7 @@ export const isRefusal = (failure: unknown): failure is CliFailure => failure in
 const isOutOfReach = (code: number): boolean => code === 502 || code === 504
 
 function refusal(
-  { code, text }: OperatorResponse,
+  { code, text, errorCode }: OperatorResponse,
   command: string,
   advice = `${command} --help`,
 ): CliFailure {
@@ -116,12 +116,12 @@ function refusal(
           exitCode: exitCodes.refused,
         })
       : new RequestRejected(code, answer, advice)
-  // Recognise this refusal by its text, which is the same in all versions. Older servers send no error code.
-  if (text.includes('speaks TLS only'))
+  if (errorCode === 'tls-required')
     return CliFailure.refused(
       'this server requires TLS',
       "pass the cluster's CA as --tls-ca, or --tls for a public one",
     )
+  // This is nginx's page, which has no code.
   if (/plain HTTP request was sent to HTTPS port/.test(text))
     return CliFailure.refused('this proxy requires TLS', 'pass --tls, or its CA as --tls-ca')
   return unsupported(command)

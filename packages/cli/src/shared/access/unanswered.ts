@@ -1,6 +1,7 @@
 /** Describes why an operator request got no response, and whether it may still have taken effect. */
 import { tlsFailureInfo } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
+import { exitCodes } from '../failure/exit-codes.js'
 
 export class ResponseTimeout extends Error {
   constructor(forMs: number) {
@@ -8,7 +9,20 @@ export class ResponseTimeout extends Error {
   }
 }
 
-export const mayTakeEffect = '. The request may still take effect'
+/** A request for a change got no response. */
+export class OutcomeUnknown extends CliFailure {
+  /** @param what the failure, without the warning */
+  constructor(
+    readonly what: string,
+    cause: unknown,
+  ) {
+    super(`${what}. The request may still take effect`, {
+      advice: 'check the result on another server (-rp)',
+      exitCode: exitCodes.unreachable,
+      cause,
+    })
+  }
+}
 
 export function unanswered(
   { host, port }: { readonly host: string; readonly port: number },
@@ -29,6 +43,6 @@ export function unanswered(
   const why = cause.code === 'ECONNREFUSED' ? 'connection refused' : cause.message
   const what = `cannot reach a server at ${host}:${port}: ${why}`
   return mayHaveChanged
-    ? failure(`${what}${mayTakeEffect}`, 'check the result on another server (-rp)')
+    ? new OutcomeUnknown(what, cause)
     : failure(what, 'check that the server runs, or give another one with -rh and -rp')
 }
