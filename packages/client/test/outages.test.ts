@@ -130,7 +130,7 @@ test('a saved session that predates a restore is replaced by a new one, with a g
   const bench = new CoreBench({ resumes: { ...first.core.session!, filters: [] } })
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
-  bench.say({ ...refusal('bad-session'), info: 'your session predates the restore' })
+  bench.say({ ...refusal('bad-session'), subcode: 'restored' })
   bench.give({ type: 'connected' })
   bench.say(
     welcomeLine({
@@ -147,7 +147,7 @@ test('a saved session that predates a restore is replaced by a new one, with a g
 
 const electing = {
   ...refusal('unavailable'),
-  info: 'not decided: this server has no committing root, try again',
+  subcode: 'no-root',
 }
 
 for (const silence of ['connects', 'does not connect'] as const)
@@ -198,8 +198,10 @@ test('a client behind a proxy that fails tries it again after each advertised ad
 test("another user's token ends a connection at once", (t) => {
   const tokens = { username: '', hasTokenFunction: true }
   t.is(stopsAfterMs(tokens, refusal('bad-session'), hourMs), 0)
-  const info = 'the token is not good: it is for a user other than ann'
-  t.is(stopsAfterMs({ ...tokens, username: 'ann' }, { ...refusal('bad-token'), info }, hourMs), 0)
+  t.is(
+    stopsAfterMs({ ...tokens, username: 'ann' }, { ...refusal('bad-token'), subcode: 'other-user' }, hourMs),
+    0,
+  )
 })
 
 test("a new session does not publish one user's waiting messages as another's", (t) => {
@@ -208,7 +210,7 @@ test("a new session does not publish one user's waiting messages as another's", 
   bench.give({ type: 'disconnected' })
   bench.publish({ text: 'from ann' })
   bench.give({ type: 'connected' })
-  bench.say({ ...refusal('bad-session'), info: 'that session predates the restore' })
+  bench.say({ ...refusal('bad-session'), subcode: 'restored' })
   bench.give({ type: 'connected' })
   bench.take()
   bench.say(welcomeLine({ username: 'bob' }))

@@ -181,7 +181,8 @@ test('each publish resolves with its log position, whether the acknowledgement o
 const noRoom = {
   command: 'INVALID_MESSAGE',
   code: 'no-room',
-  info: 'a new session cannot publish: it is full',
+  subcode: 'publisher-quota',
+  info: 'it is full',
 }
 
 test('when a full quota (no-room) refuses a new session, its messages fail as not published, and message ids restart at 1', (t) => {

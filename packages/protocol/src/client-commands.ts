@@ -5,7 +5,7 @@
 import type { Endpoint } from './address.js'
 import type { Epoch, LogIndex, PublisherId, SessionToken, Timestamp } from './ids.js'
 import type { Lineage } from './lineage.js'
-import type { RefusalCode } from './refusal-codes.js'
+import type { RefusalCode, RefusalSubcode } from './refusal-codes.js'
 import type { VersionRange } from './versions.js'
 import type { MessageProperties } from './message-properties.js'
 
@@ -325,7 +325,7 @@ export type ClientCommand =
   | { readonly command: 'PONG'; readonly nonce?: number }
   | { readonly command: 'INVALID_MESSAGE'; readonly info?: string }
 
-/** The commands that a server sends to a client. Releases up to cc1a9ffd send no `code` with their errors. */
+/** The commands that a server sends to a client. */
 export type ServerCommand =
   | {
       readonly command: 'LOGIN_SUCCESS'
@@ -393,21 +393,41 @@ export type ServerCommand =
        */
       readonly missedAfter?: LogIndex
     }
-  | { readonly command: 'LOGIN_FAILED'; readonly info: string; readonly code?: RefusalCode }
+  | {
+      readonly command: 'LOGIN_FAILED'
+      readonly info: string
+      readonly code?: RefusalCode
+      readonly subcode?: RefusalSubcode
+    }
   /** Reports that the read position which the client confirmed is committed. Requires the `logout` feature. */
   | { readonly command: 'LOGOUT_SUCCESS' }
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }
   | { readonly command: 'REGISTER_SUCCESS'; readonly info: string }
-  | { readonly command: 'REGISTER_FAILED'; readonly info: string; readonly code?: RefusalCode }
+  | {
+      readonly command: 'REGISTER_FAILED'
+      readonly info: string
+      readonly code?: RefusalCode
+      readonly subcode?: RefusalSubcode
+    }
   | { readonly command: 'RENEW_SUCCESS'; readonly expiresInMs?: number }
   /** The renewal was refused. The existing login stays valid until it expires. */
-  | { readonly command: 'RENEW_FAILED'; readonly info: string; readonly code?: RefusalCode }
+  | {
+      readonly command: 'RENEW_FAILED'
+      readonly info: string
+      readonly code?: RefusalCode
+      readonly subcode?: RefusalSubcode
+    }
   /** The password has changed. Clients with the `tickets` feature also get a login ticket for the new one. */
   | { readonly command: 'PASSWD_SUCCESS'; readonly info: string; readonly ticket?: string }
   /** Unless the code is `outcome-unknown`, the old password stays valid. */
   | { readonly command: 'PASSWD_FAILED'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'AUTHENTICATION_FAIL'; readonly info: string; readonly code?: RefusalCode }
-  | { readonly command: 'INVALID_MESSAGE'; readonly info: string; readonly code?: RefusalCode }
+  | {
+      readonly command: 'INVALID_MESSAGE'
+      readonly info: string
+      readonly code?: RefusalCode
+      readonly subcode?: RefusalSubcode
+    }
   | ActivityBroadcast
   /** A cumulative acknowledgement: every message up to `id` has reached `level`. Requires the `ack` feature. */
   | {

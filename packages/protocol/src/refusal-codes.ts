@@ -40,14 +40,27 @@ export const refusalCodes = [
 ] as const
 export type RefusalCode = (typeof refusalCodes)[number]
 
+/** Cases of a code that a client may treat differently. A client that does not know one acts on the code alone. */
+export const refusalSubcodes = [
+  /** `unavailable`: a strict server has no committing root, as during an election. */
+  'no-root',
+  /** `bad-session`: the session predates a restore from backup. */
+  'restored',
+  /** `bad-token`: the token is valid, but not for the user that the login names. */
+  'other-user',
+  /** `no-room`: the quota of publishers is full, and the server has accepted none of the session's messages. */
+  'publisher-quota',
+] as const
+export type RefusalSubcode = (typeof refusalSubcodes)[number]
+
 export interface Refusal {
   readonly info: string
   readonly code: RefusalCode
+  readonly subcode?: RefusalSubcode
 }
 
 export const refusal = (code: RefusalCode, info: string): Refusal => ({ info, code })
 
-/** Released clients recognise a temporary failure by this prefix. */
 export const unavailable = (why: string): Refusal => refusal('unavailable', `not decided: ${why}`)
 
 /** The same request may succeed later. */

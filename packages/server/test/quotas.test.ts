@@ -262,7 +262,7 @@ test('at the quota of tracked publishers, new sessions cannot publish until idle
   let count = 1
   while (count < 1_000 && visit()['command'] === 'ACTIVITY_ACK') count++
   t.is(count, 218)
-  t.like(visit(), { command: 'INVALID_MESSAGE', code: 'no-room' })
+  t.like(visit(), { command: 'INVALID_MESSAGE', code: 'no-room', subcode: 'publisher-quota' })
   for (let id = 2; id < 12; id++) {
     t.like(resident({ ...message, id }).at(-1), { command: 'ACTIVITY_ACK', id })
     lone.pass(10_000)

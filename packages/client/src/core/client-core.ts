@@ -4,7 +4,7 @@
  *
  * This file dispatches inputs and server commands to the components that handle them.
  */
-import { isTemporary, type Machine, type RefusalCode } from '@jwp/protocol'
+import { isTemporary, type Machine } from '@jwp/protocol'
 import { Closing } from './closing.js'
 import { Consuming } from './consuming.js'
 import type { ClientEffect, ClientStopError } from './effects.js'
@@ -21,6 +21,7 @@ import { Presence } from './presence.js'
 import { Publishing } from './publishing.js'
 import { ReadFlow } from './read-flow.js'
 import { Receiving } from './receiving.js'
+import { subcodeOf } from './refusal-subcode.js'
 import { RemovalWatches } from './removal-watches.js'
 import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
@@ -358,7 +359,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         this.#login.succeeded(fields)
         return this.#closing.advance()
       case 'LOGIN_FAILED':
-        return this.#login.failed(infoOf(fields), refusalCodeOf(fields))
+        return this.#login.failed(infoOf(fields), refusalCodeOf(fields), subcodeOf(fields))
       case 'RENEW_SUCCESS':
         // The new login may allow more topics.
         this.#removals.resynchronise()
@@ -376,7 +377,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'INVALID_MESSAGE':
       case 'AUTHENTICATION_FAIL':
       case 'REGISTER_FAILED':
-        return this.#refused(name, infoOf(fields), refusalCodeOf(fields))
+        return this.#refused(name, fields)
       default:
         return
     }
@@ -422,8 +423,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
    * A single refusal may be caused by a failover, so the client retries. It stops after repeated refusals with no
    * message committed in between, unless the cause can pass: a full quota, or a login that has worked before.
    */
-  #refused(name: string, info: string, code: RefusalCode | undefined): void {
-    if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
+  #refused(name: string, fields: Fields): void {
+    const info = infoOf(fields)
+    const code = refusalCodeOf(fields)
+    if (subcodeOf(fields) === 'publisher-quota' && this.#publishing.sessionRefused(info)) return
     const mayPass = isTemporary(code) || code === 'no-room' || (this.#login.wasOnline && !this.isOnline)
     // Stop instead of resuming, or two programs would keep taking the session from each other.
     if (code === 'session-taken-over') this.#stop({ kind: 'taken-over', info, code })

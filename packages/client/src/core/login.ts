@@ -8,6 +8,7 @@ import {
   isTemporary,
   type Lineage,
   type RefusalCode,
+  type RefusalSubcode,
 } from '@jwp/protocol'
 import type { Consuming } from './consuming.js'
 import type { ClientStopError } from './effects.js'
@@ -104,14 +105,14 @@ export class Login {
     )
   }
 
-  failed(info: string, code: RefusalCode | undefined): void {
+  failed(info: string, code: RefusalCode | undefined, subcode: RefusalSubcode | undefined): void {
     const { search, ownSecret, stop } = this.#needs
-    if (isTemporary(code))
-      return info.includes('no committing root') ? search.awaitElection(info) : search.leave(info)
-    if (code === 'bad-session' && info.includes('predates the restore')) return this.#restored()
+    if (subcode === 'no-root') return search.awaitElection(info)
+    if (isTemporary(code)) return search.leave(info)
+    if (subcode === 'restored') return this.#restored()
     if (ownSecret.hasAnother()) return search.reconnect(info)
     // A server ends an open login only for a definite reason, such as a kick.
-    const isDefinite = search.isOnline || (this.#wasOnline && info.includes('is for a user other than'))
+    const isDefinite = search.isOnline || (this.#wasOnline && subcode === 'other-user')
     const pauseMs = isDefinite ? undefined : this.#retries.pauseMsAfter(code, ownSecret.isNew)
     const isOtherUser = code === 'bad-session' && this.#username !== undefined
     const why = isOtherUser ? `${info}: ${forOtherThan(this.#username)}` : info

@@ -159,11 +159,11 @@ export class Publishing {
   /**
    * Handles a server that is at its limit of publishers: it has accepted none of this session's messages, and closes
    * the connection.
-   * @returns false if the refusal has another reason, or an earlier server may still publish the messages
+   * @returns false if an earlier server may still publish the messages
    */
   sessionRefused(info: string): boolean {
     const { own, outbox, search, onSettled } = this.#needs
-    if (!info.startsWith('a new session cannot publish') || own.wasSentBefore) return false
+    if (own.wasSentBefore) return false
     const { sent, unsent } = own.abandon()
     own.renumber()
     for (const { ticket } of [...sent, ...unsent])

@@ -1,5 +1,11 @@
 /** The broker's interface for protocol adapters: connections open and close, and their commands run in order. */
-import { isLoopbackHost, type ActivityLines, type ClientId, type RefusalCode } from '@jwp/protocol'
+import {
+  isLoopbackHost,
+  type ActivityLines,
+  type ClientId,
+  type RefusalCode,
+  type RefusalSubcode,
+} from '@jwp/protocol'
 import type { Command, CommandOf, Decoder } from './common/commands.js'
 import { heapCosts } from './quotas/heap-costs.js'
 import { logsIn, type LoginGate } from './screening/login-gate.js'
@@ -155,7 +161,7 @@ export class Clients {
         backpressure.applyToChanges(client)
     } catch (error) {
       if (!(error instanceof InvalidCommand)) throw error
-      this.#invalid(client, error.message, error.code)
+      this.#invalid(client, error.message, error.code, error.subcode)
     }
   }
 
@@ -261,7 +267,13 @@ export class Clients {
     if (client.session !== undefined) this.needs.cursors.confirmed(client.session.publisher, confirmed)
   }
 
-  #invalid(client: ClientState, info: string, code: RefusalCode = 'malformed'): void {
-    this.needs.sessions.refuse(client, 'connection', { info, code }, { kind: 'protocol' })
+  #invalid(
+    client: ClientState,
+    info: string,
+    code: RefusalCode = 'malformed',
+    subcode?: RefusalSubcode,
+  ): void {
+    const why = { info, code, ...(subcode !== undefined && { subcode }) }
+    this.needs.sessions.refuse(client, 'connection', why, { kind: 'protocol' })
   }
 }

@@ -130,7 +130,9 @@ function forName(username: string | undefined, answer: AccountAnswer): AccountAn
   if (!answer.ok || username === undefined || answer.username === username) return answer
   return {
     ok: false,
+    // Clients of release 1e06946f recognise this text.
     info: `the token is not good: it is for a user other than ${username}`,
     code: 'bad-token',
+    subcode: 'other-user',
   }
 }

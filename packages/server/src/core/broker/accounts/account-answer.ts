@@ -25,4 +25,9 @@ export type AccountAnswer =
       readonly graceMs?: number
     }
   /** `info` is the reason shown to the client. */
-  | { readonly ok: false; readonly info: string; readonly code?: 'bad-token' }
+  | {
+      readonly ok: false
+      readonly info: string
+      readonly code?: 'bad-token'
+      readonly subcode?: 'other-user'
+    }

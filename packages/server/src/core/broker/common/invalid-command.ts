@@ -1,11 +1,12 @@
 /** Errors that the broker throws at a protocol adapter, which reports them to its client. */
-import type { NotPublishedReason, RefusalCode } from '@jwp/protocol'
+import type { NotPublishedReason, RefusalCode, RefusalSubcode } from '@jwp/protocol'
 
 /** The client broke the protocol: its connection is closed. */
 export class InvalidCommand extends Error {
   constructor(
     info: string,
     readonly code: RefusalCode = 'malformed',
+    readonly subcode?: RefusalSubcode,
   ) {
     super(info)
   }

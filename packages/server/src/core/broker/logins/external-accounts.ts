@@ -83,7 +83,10 @@ export class ExternalAccounts {
   }
 
   #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | Refusal {
-    if (!answer.ok) return refusal(answer.code ?? 'bad-credentials', answer.info)
+    if (!answer.ok) {
+      const { info, code = 'bad-credentials', subcode } = answer
+      return { info, code, ...(subcode !== undefined && { subcode }) }
+    }
     const { username, rules, validMs, graceMs = 0 } = answer
     // The name may have a local account, possibly another person's: added by an operator, or registered before external
     // authentication was enabled.

@@ -351,16 +351,15 @@ class LoginAttempt {
       lineage,
       () => this.#decide(),
       () => {
-        // Refuse a session that has seen entries which a restore from backup has discarded. The client library
-        // recognises this error by the text "predates the restore".
+        // Refuse a session that has seen entries which a restore from backup has discarded. Clients of release
+        // 1e06946f recognise the text "predates the restore".
         const made = lineage && restoredApart(lineage, log.lineage)
         if (made !== undefined)
-          return this.#refuse(
-            refusal(
-              'bad-session',
-              `this cluster was restored from a backup of ${made}, and your session predates the restore: start a new one`,
-            ),
-          )
+          return this.#refuse({
+            info: `this cluster was restored from a backup of ${made}, and your session predates the restore: start a new one`,
+            code: 'bad-session',
+            subcode: 'restored',
+          })
         tracker.leave(client.id)
         // The client is resuming, so log its login as a continuation: the time since its disconnect does not count as
         // offline.

@@ -128,8 +128,9 @@ export class MessageNumbers {
       this.#holderOf(session).member!.username,
       1,
     )
-    // The client library recognises this error by its text, so do not change it.
-    if (whyNot !== undefined) throw new InvalidCommand(`a new session cannot publish: ${whyNot}`, 'no-room')
+    // Clients of release 1e06946f recognise this error by its text.
+    if (whyNot !== undefined)
+      throw new InvalidCommand(`a new session cannot publish: ${whyNot}`, 'no-room', 'publisher-quota')
   }
 
   #holderOf({ id }: NumberedSession): ClientState {

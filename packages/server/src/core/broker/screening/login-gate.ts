@@ -68,8 +68,11 @@ export class LoginGate {
   wait(client: ClientState, request: 'login' | 'registration', run: () => void): void {
     const { time, options, role, catchingUp, decisions, sessions } = this.needs
     const refuse = (why: string): void => sessions.refuse(client, request, unavailable(`${why}, try again`))
-    // The client library recognises this refusal by the text "no committing root".
-    if (this.#isStalled) return refuse('this server has no committing root')
+    if (this.#isStalled) {
+      // Clients of release 1e06946f recognise the text "no committing root".
+      const stalled = unavailable('this server has no committing root, try again')
+      return sessions.refuse(client, request, { ...stalled, subcode: 'no-root' })
+    }
     // An orphan may wait for its configured peers indefinitely, so the client should try another server.
     if (options.peers !== undefined && role.isOrphan) return refuse('this server is waiting for its cluster')
     const { decideWithinMs } = options.timing

@@ -35,7 +35,6 @@ export class LoginExpiry implements SessionListener {
   tick(): void {
     const { time, outbox, sessions } = this.needs
     for (const client of this.#ends.takeDue(time.nowMs)) {
-      // Released client libraries match the prefix "not decided", and log in again.
       const info = 'not decided: your login has ended, log in again'
       outbox.sendToClient(client.id, { type: 'refused', request: 'login', info, code: 'login-expired' })
       sessions.close(client, { reason: 'login-ended', info: 'its login has expired' })
