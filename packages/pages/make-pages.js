@@ -49,8 +49,8 @@ const leftOut = pathFilter(
  * operators.
  */
 const idle = {
-  'client/dist/core/consuming': 'Consuming',
-  'client/dist/core/history-pages': 'HistoryPages',
+  'client/dist/core/groups/consuming': 'Consuming',
+  'client/dist/core/history/history-pages': 'HistoryPages',
   'server/dist/core/protocols/mqtt/mqtt': 'Mqtt',
   'server/dist/core/broker/operators/account-changes': 'AccountChanges',
   'server/dist/core/broker/operators/removals': 'Removals',

@@ -5,29 +5,29 @@
  * This file dispatches inputs and server commands to the components that handle them.
  */
 import { isTemporary, type Machine } from '@jwp/protocol'
-import { Closing } from './closing.js'
-import { Consuming } from './consuming.js'
-import type { ClientEffect, ClientStopError } from './effects.js'
-import type { ClientInput, Ticket } from './inputs.js'
-import { HistoryPages } from './history-pages.js'
-import { Liveness } from './liveness.js'
-import { Login } from './login.js'
-import { LogProgress } from './log-progress.js'
-import type { ClientOptions } from './options.js'
-import { Outbox } from './outbox.js'
-import { OwnMessages } from './own-messages.js'
-import { OwnSecret } from './own-secret.js'
-import { Presence } from './presence.js'
-import { Publishing } from './publishing.js'
-import { ReadFlow } from './read-flow.js'
+import { Closing } from './session/closing.js'
+import { Consuming } from './groups/consuming.js'
+import type { ClientEffect, ClientStopError } from './common/effects.js'
+import type { ClientInput, Ticket } from './common/inputs.js'
+import { HistoryPages } from './history/history-pages.js'
+import { Liveness } from './connection/liveness.js'
+import { Login } from './session/login.js'
+import { LogProgress } from './positions/log-progress.js'
+import type { ClientOptions } from './common/options.js'
+import { Outbox } from './common/outbox.js'
+import { OwnMessages } from './publishing/own-messages.js'
+import { OwnSecret } from './session/own-secret.js'
+import { Presence } from './presence/presence.js'
+import { Publishing } from './publishing/publishing.js'
+import { ReadFlow } from './connection/read-flow.js'
 import { Receiving } from './receiving.js'
-import { subcodeOf } from './refusal-subcode.js'
-import { RemovalWatches } from './removal-watches.js'
-import { Renewal } from './renewal.js'
-import { RetryBudget } from './retry-budget.js'
-import { WindowCredit } from './window-credit.js'
-import { Rooms } from './rooms.js'
-import type { SavedSession } from './saved-session.js'
+import { subcodeOf } from './common/refusal-subcode.js'
+import { RemovalWatches } from './history/removal-watches.js'
+import { Renewal } from './session/renewal.js'
+import { RetryBudget } from './connection/retry-budget.js'
+import { WindowCredit } from './connection/window-credit.js'
+import { Rooms } from './presence/rooms.js'
+import type { SavedSession } from './common/saved-session.js'
 import {
   commandOf,
   deniedOf,
@@ -39,9 +39,9 @@ import {
   onlineListOf,
   refusalCodeOf,
   type Fields,
-} from './server-lines.js'
-import { ServerSearch } from './server-search.js'
-import { Subscribing } from './subscribing.js'
+} from './common/server-lines.js'
+import { ServerSearch } from './connection/server-search.js'
+import { Subscribing } from './subscribing/subscribing.js'
 
 export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #time = { nowMs: 0 }

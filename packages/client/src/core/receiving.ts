@@ -1,19 +1,26 @@
 /** Processes the incoming log: delivers each activity once, and advances the client's position with each line. */
 import { inboxKindOf, type LinePosition, type PublisherId } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
-import type { ClientInput } from './inputs.js'
-import type { Broadcast } from './effects.js'
-import type { Liveness } from './liveness.js'
-import type { LogProgress } from './log-progress.js'
-import type { Outbox } from './outbox.js'
-import type { Publishing } from './publishing.js'
-import type { ReadFlow } from './read-flow.js'
-import type { RemovalWatches } from './removal-watches.js'
-import type { Subscribing } from './subscribing.js'
-import type { WindowCredit } from './window-credit.js'
-import { broadcastOf, epochOf, isCount, lineageOf, linePositionOf, type Fields } from './server-lines.js'
-import type { Rooms } from './rooms.js'
-import type { ServerSearch } from './server-search.js'
+import type { ClientInput } from './common/inputs.js'
+import type { Broadcast } from './common/effects.js'
+import type { Liveness } from './connection/liveness.js'
+import type { LogProgress } from './positions/log-progress.js'
+import type { Outbox } from './common/outbox.js'
+import type { Publishing } from './publishing/publishing.js'
+import type { ReadFlow } from './connection/read-flow.js'
+import type { RemovalWatches } from './history/removal-watches.js'
+import type { Subscribing } from './subscribing/subscribing.js'
+import type { WindowCredit } from './connection/window-credit.js'
+import {
+  broadcastOf,
+  epochOf,
+  isCount,
+  lineageOf,
+  linePositionOf,
+  type Fields,
+} from './common/server-lines.js'
+import type { Rooms } from './presence/rooms.js'
+import type { ServerSearch } from './connection/server-search.js'
 
 export interface ReceivingNeeds {
   readonly time: { readonly nowMs: number }
