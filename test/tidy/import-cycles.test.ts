@@ -11,6 +11,7 @@ for (const { folder, sources } of readPackages()) {
 
 const sources = readPackages().flatMap((each) => each.sources)
 for (const root of [
+  'client/src/core',
   ...['cli/src', 'cli/src/actions', 'cli/src/actions/chaos', 'cli/src/shared'],
   ...['server/src/shell', 'server/src/shell/disk'],
 ])
