@@ -4,7 +4,7 @@
  *
  * It is a kernel lock on an open file beside the path. It ends with the process, however that exits, and works between
  * containers that cannot see each other's processes. The file is never removed, since a second process could then lock
- * a new one. Its content only names the holder (but see `pid-file.ts`).
+ * a new one. Its content only names the holder.
  */
 import {
   closeSync,
@@ -19,25 +19,17 @@ import {
 } from 'node:fs'
 import { hostname } from 'node:os'
 import { loadFileAddon } from './file-addon.js'
-import { liveOwnerOf } from './pid-file.js'
 
 export class LockedByProcess extends Error {
-  readonly holder: string
-  /** @deprecated Use `holder`: the process may be in another container or on another machine. NaN: unknown. */
-  readonly pid: number
-
   /**
-   * @param holder a description such as `process 17`, or a process id
+   * @param holder a description such as `process 17`
    * @param path the lock file
    */
   constructor(
-    holder: string | number,
+    readonly holder: string,
     readonly path: string,
   ) {
-    const description = typeof holder === 'number' ? `process ${holder}` : holder
-    super(`${description} holds ${path}`)
-    this.holder = description
-    this.pid = Number(/^process (\d+)/.exec(description)?.[1])
+    super(`${holder} holds ${path}`)
   }
 }
 
@@ -55,8 +47,6 @@ export function lockForProcess(path: string): () => void {
     const file = openSync(lockPath, constants.O_RDWR | constants.O_CREAT, 0o600)
     try {
       if (!tryLock(file)) throw new LockedByProcess(holderOf(lockPath), lockPath)
-      const owner = liveOwnerOf(file)
-      if (owner !== undefined) throw new LockedByProcess(`process ${owner}`, lockPath)
       if (isStillAt(lockPath, file)) return hold(file)
     } catch (error) {
       closeSync(file)

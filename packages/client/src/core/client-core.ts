@@ -4,30 +4,30 @@
  *
  * This file dispatches inputs and server commands to the components that handle them.
  */
-import { isTemporary, type Machine, type RefusalCode } from '@jwp/protocol'
-import { Closing } from './closing.js'
-import { Consuming } from './consuming.js'
-import type { ClientEffect, ClientStopError } from './effects.js'
-import type { ClientInput, Ticket } from './inputs.js'
-import { HistoryPages } from './history-pages.js'
-import { Liveness } from './liveness.js'
-import { Login } from './login.js'
-import { LogProgress } from './log-progress.js'
-import type { ClientOptions } from './options.js'
-import { Outbox } from './outbox.js'
-import { OwnMessages } from './own-messages.js'
-import { OwnSecret } from './own-secret.js'
-import { Presence } from './presence.js'
-import { Publishing } from './publishing.js'
-import { ReadFlow } from './read-flow.js'
+import { isTemporary, type Machine } from '@jwp/protocol'
+import { Closing } from './session/closing.js'
+import { Consuming } from './groups/consuming.js'
+import type { ClientEffect, ClientStopError } from './common/effects.js'
+import type { ClientInput, Ticket } from './common/inputs.js'
+import { HistoryPages } from './history/history-pages.js'
+import { Liveness } from './connection/liveness.js'
+import { Login } from './session/login.js'
+import { LogProgress } from './positions/log-progress.js'
+import type { ClientOptions } from './common/options.js'
+import { Outbox } from './common/outbox.js'
+import { OwnMessages } from './publishing/own-messages.js'
+import { OwnSecret } from './session/own-secret.js'
+import { Presence } from './presence/presence.js'
+import { Publishing } from './publishing/publishing.js'
+import { ReadFlow } from './connection/read-flow.js'
 import { Receiving } from './receiving.js'
-import { refusalCodeOf } from './refusal-code.js'
-import { RemovalWatches } from './removal-watches.js'
-import { Renewal } from './renewal.js'
-import { RetryBudget } from './retry-budget.js'
-import { WindowCredit } from './window-credit.js'
-import { Rooms } from './rooms.js'
-import type { SavedSession } from './saved-session.js'
+import { subcodeOf } from './common/refusal-subcode.js'
+import { RemovalWatches } from './history/removal-watches.js'
+import { Renewal } from './session/renewal.js'
+import { RetryBudget } from './connection/retry-budget.js'
+import { WindowCredit } from './connection/window-credit.js'
+import { Rooms } from './presence/rooms.js'
+import type { SavedSession } from './common/saved-session.js'
 import {
   commandOf,
   deniedOf,
@@ -37,10 +37,11 @@ import {
   filtersOf,
   infoOf,
   onlineListOf,
+  refusalCodeOf,
   type Fields,
-} from './server-lines.js'
-import { ServerSearch } from './server-search.js'
-import { Subscribing } from './subscribing.js'
+} from './common/server-lines.js'
+import { ServerSearch } from './connection/server-search.js'
+import { Subscribing } from './subscribing/subscribing.js'
 
 export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #time = { nowMs: 0 }
@@ -84,8 +85,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       windowCredit: this.#windowCredit,
       liveness: this.#liveness,
       own: this.#own,
-      serverHasTopics: () => this.#login.serverHasTopics,
-      serverHasRetained: () => this.#login.serverHasRetained,
       publisher: () => this.#login.session?.publisher,
     }
     const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#onConnectionEnded() }))
@@ -98,9 +97,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const publishing = (this.#publishing = new Publishing({
       ...shared,
       search,
-      serverHasRaw: () => this.#login.serverHasRaw,
-      serverHasProperties: () => this.#login.serverHasProperties,
-      isServerStrict: () => this.#login.isServerStrict,
       beginAnew: () => this.#login.beginAnew(),
       onSettled: () => this.#closing.advance(),
     }))
@@ -223,7 +219,6 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'connect-failed':
         return this.#search.connectFailed(input.info)
       case 'disconnected':
-        if (this.#closing.hasLoggedOut && !this.#login.serverConfirmsLogout) return this.#stop(undefined)
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
         return this.#onReconnectHint()
@@ -364,7 +359,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         this.#login.succeeded(fields)
         return this.#closing.advance()
       case 'LOGIN_FAILED':
-        return this.#login.failed(infoOf(fields), refusalCodeOf(fields))
+        return this.#login.failed(infoOf(fields), refusalCodeOf(fields), subcodeOf(fields))
       case 'RENEW_SUCCESS':
         // The new login may allow more topics.
         this.#removals.resynchronise()
@@ -382,7 +377,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'INVALID_MESSAGE':
       case 'AUTHENTICATION_FAIL':
       case 'REGISTER_FAILED':
-        return this.#refused(name, infoOf(fields), refusalCodeOf(fields))
+        return this.#refused(name, fields)
       default:
         return
     }
@@ -428,9 +423,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
    * A single refusal may be caused by a failover, so the client retries. It stops after repeated refusals with no
    * message committed in between, unless the cause can pass: a full quota, or a login that has worked before.
    */
-  #refused(name: string, info: string, code: RefusalCode | undefined): void {
-    if (code === 'unknown-command') this.#ownSecret.unsupported(info)
-    if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
+  #refused(name: string, fields: Fields): void {
+    const info = infoOf(fields)
+    const code = refusalCodeOf(fields)
+    if (subcodeOf(fields) === 'publisher-quota' && this.#publishing.sessionRefused(info)) return
     const mayPass = isTemporary(code) || code === 'no-room' || (this.#login.wasOnline && !this.isOnline)
     // Stop instead of resuming, or two programs would keep taking the session from each other.
     if (code === 'session-taken-over') this.#stop({ kind: 'taken-over', info, code })
@@ -473,7 +469,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   #returnCredit(): void {
-    if (!this.#search.isOnline || !this.#login.serverHasTopics || this.#closing.hasLoggedOut) return
+    if (!this.#search.isOnline || this.#closing.hasLoggedOut) return
     const count = this.#windowCredit.take(this.#readFlow.mustReturn)
     if (count > 0) this.#outbox.send({ command: 'RECEIVED', count })
   }

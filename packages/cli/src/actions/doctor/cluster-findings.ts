@@ -1,6 +1,6 @@
 /** Findings that compare the servers: those that are lost, and options that must match. */
 import type { ServerStatus } from '@jwp/protocol'
-import { sampleOf, type NetworkView } from '@jwp/server'
+import { sampleOf, type NetworkView } from '@jwp/server/internal'
 import type { Finding } from './machine-findings.js'
 
 export function lostFindings(view: NetworkView): Finding[] {
@@ -19,16 +19,6 @@ export function stalledDiskFindings(servers: readonly ServerStatus[]): Finding[]
       what: `the disk of ${name} has stalled: it completed no write within --disk-timeout`,
       next: 'check the device and the kernel log; the server resumes by itself when the disk does',
     }))
-}
-
-export function uncomparedFindings(servers: readonly ServerStatus[]): Finding[] {
-  const older = servers.filter(({ settings }) => settings === undefined)
-  if (older.length === servers.length) return []
-  return older.map(({ name }) => ({
-    kind: 'risk',
-    what: `${name} runs an older release: its options cannot be compared`,
-    next: 'check that --access and the other shared options match, and upgrade it',
-  }))
 }
 
 export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
