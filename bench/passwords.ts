@@ -60,12 +60,7 @@ async function inCluster<Result>(measure: (cluster: BenchCluster) => Promise<Res
   try {
     await cluster.startClock()
     for (const k of [0, 1, 2])
-      await cluster.startServer(k === 0 ? undefined : 0, [
-        '--data',
-        join(cluster.folder, `data-${k}`),
-        '--level',
-        'newest',
-      ])
+      await cluster.startServer(k === 0 ? undefined : 0, ['--data', join(cluster.folder, `data-${k}`)])
     return await measure(cluster)
   } finally {
     await cluster.end()

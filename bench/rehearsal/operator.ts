@@ -47,11 +47,7 @@ export class Operator {
 
   /** Raises the feature level, if the new release has a higher one. */
   async raiseLevel(): Promise<void> {
-    try {
-      await this.run('level', String(newestLevel))
-    } catch (error) {
-      if (!(error as Error).message.includes(`already at feature level ${newestLevel}`)) throw error
-    }
+    await this.run('level', String(newestLevel))
   }
 
   /** The users who are connected to this server. */

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { MachineWatch } from '@jwp/cli/dist/actions/chaos/fleet/machine-watch.js'
 import { JwpDeployment } from '#support/reference/deployment.js'
 import type { Host } from '#support/reference/host.js'
-import { buildOf, releases } from '#support/releases.js'
+import { buildOf, lastRelease } from '#support/releases.js'
 import type { InjectedFault } from '#support/rehearsal/observations.js'
 import { pause } from '../processes.js'
 import { Clients } from './clients.js'
@@ -64,7 +64,7 @@ export class Rehearsal {
     const { site, jwp } = this.#deployment
     const current = this.options.program ?? jwp.program
     try {
-      jwp.program = this.options.upgrades ? (await buildOf(releases.at(-1)!)).jwp : current
+      jwp.program = this.options.upgrades ? (await buildOf(lastRelease)).jwp : current
       await this.#deployment.start()
       await this.#operator.setUp(this.options.devices)
       await this.#clients.connect()

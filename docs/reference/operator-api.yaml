@@ -301,7 +301,7 @@ paths:
                 isRandom:
                   {
                     type: boolean,
-                    description: 'The password has at least 128 random bits, and gets a fast hash from feature level 7.',
+                    description: 'The password has at least 128 random bits, and gets a fast hash.',
                   }
                 why: { $ref: '#/components/schemas/Line' }
                 by: { $ref: '#/components/schemas/By' }
@@ -510,7 +510,7 @@ paths:
           content: { application/json: { schema: { $ref: '#/components/schemas/Level' } } }
         '403': { $ref: '#/components/responses/Forbidden' }
     post:
-      summary: Raise the feature level
+      summary: Raise the feature level, unless the cluster has reached it
       requestBody:
         required: true
         content:
@@ -522,7 +522,16 @@ paths:
                 level: { type: integer, minimum: 1 }
                 by: { $ref: '#/components/schemas/By' }
       responses:
-        '200': { $ref: '#/components/responses/Changed' }
+        '200':
+          description: The cluster is at this level or above.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [index, level]
+                properties:
+                  index: { type: integer, description: A log index from which the level applies. }
+                  level: { type: integer, description: The cluster's level. }
         '400': { $ref: '#/components/responses/Invalid' }
         '403': { $ref: '#/components/responses/Forbidden' }
         '409': { $ref: '#/components/responses/Refused' }
@@ -1294,7 +1303,7 @@ components:
             properties:
               name: { type: string }
               version: { type: string }
-              speaks: { type: integer, description: The newest level that it supports. Absent below level 6. }
+              speaks: { type: integer, description: The newest level that it supports. }
         unanswered: { $ref: '#/components/schemas/Unanswered' }
     Drain:
       type: object

@@ -44,16 +44,17 @@ test('a released cluster keeps running after an upgrade, and keeps its data thro
   await operate(`access allow subscribe 'dev/#' --who users`)
   await operate('pub dev/lamp/before-upgrade on --retain')
 
-  // The steps of "Stricter defaults" and "Clocks without TLS" in the upgrade guide.
+  // The steps of "From earlier releases", "Stricter defaults" and "Clocks without TLS" in the upgrade guide.
+  for (const host of servers) await hosts.machine(host).run('systemctl', 'stop', 'jwp-server')
   for (const host of servers) {
     const script = `echo 'anonymous: allow' >>/etc/jwp/server.yaml
-      ${link(jwpScript)}; systemctl restart jwp-server`
+      ${link(jwpScript)}; systemctl start jwp-server`
     await hosts.machine(host).run('sh', '-ec', script)
-    await untilHealthy(host.name)
   }
   const upgradeClock = `cd /etc/jwp; echo 'bind: 0.0.0.0' >>clock.yaml
     (umask 077; grep JWP_SECRET server.env >clock.env); systemctl restart jwp-clock`
   await hosts.machine(alpha).run('sh', '-ec', upgradeClock)
+  for (const { name } of servers) await untilHealthy(name)
   await hosts.operate('jwp pub dev/lamp/after-upgrade on --retain -rh gamma -rp 3781')
   for (const host of servers)
     await eventually(`${host.name} does not miss the clock`, async () =>

@@ -20,7 +20,7 @@ test('stock clients trust only the public CA, while old and new servers, command
   const deployment = new JwpDeployment()
   const { site, jwp } = deployment
   const { client, credentials, alpha, beta, gamma } = site
-  const [current, released] = [jwp.program, (await buildOf('fde71e2d')).jwp]
+  const [current, released] = [jwp.program, (await buildOf('1e06946f')).jwp]
   jwp.program = released
   await deploy(t, deployment)
 

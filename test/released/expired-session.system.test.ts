@@ -1,10 +1,10 @@
-/** A library of any release that returns after its session has expired does not publish its old messages again. */
+/** A library that returns after its session has expired does not publish its old messages again. */
 import { join } from 'node:path'
 import * as current from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
-import { buildOf, releases } from '../support/releases.js'
+import { buildOf } from '../support/releases.js'
 
 /** Publishes once, and once more on SIGUSR2. */
 const program = `
@@ -22,8 +22,7 @@ const returns = test.macro(async (t, commit: string | undefined, isStrict: boole
   await cluster.startClock()
   const { port } = await cluster.startServer('a', undefined, flags)
   const retained = { topic: 'config', retain: true }
-  // The first release has no topics.
-  const options = commit === 'fe26327' ? {} : { ...retained, ...(isStrict && { ifLast: null }) }
+  const options = { ...retained, ...(isStrict && { ifLast: null }) }
   const argv = [
     '--input-type=module',
     '--eval',
@@ -67,10 +66,9 @@ test.serial(
   undefined,
   true,
 )
-for (const commit of releases)
-  test.serial(
-    `the client library of release ${commit} republishes no old message after its session has expired`,
-    returns,
-    commit,
-    releases.indexOf(commit) >= releases.indexOf('873154ce'),
-  )
+test.serial(
+  'the client library of release 1e06946f republishes no old message after its session has expired',
+  returns,
+  '1e06946f',
+  true,
+)

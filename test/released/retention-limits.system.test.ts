@@ -1,4 +1,4 @@
-/** An upgrade and a rollback leave the same messages readable, under every kind of retention limit. */
+/** An upgrade leaves the same messages readable, under every kind of retention limit. */
 import { join } from 'node:path'
 import { connect } from '@jwp/client'
 import test from 'ava'
@@ -24,7 +24,7 @@ const cases = {
 }
 
 for (const release of ['fde71e2d', '806bf182'])
-  test(`an upgrade from release ${release} and a rollback keep the same messages readable under each kind of limit`, async (t) => {
+  test(`an upgrade from release ${release} keeps the same messages readable under each kind of limit`, async (t) => {
     const { jwp: old } = await buildOf(release)
     const cluster = new RealCluster(t)
     const chat = new ChatHistory(cluster)
@@ -77,22 +77,9 @@ for (const release of ['fde71e2d', '806bf182'])
     for (const [name, { count, loses }] of Object.entries(cases))
       t.is(before[name]!.count < count, loses || (name === 'large-below' && release === '806bf182'), name)
 
-    const restart = async (program?: string) => {
+    for (const what of ['upgraded', 'restarted']) {
       await stop()
-      if (program !== undefined && release === 'fde71e2d')
-        t.is(await cluster.start('downgrade', 0, ['downgrade', '--data', folder]).ended, 0)
-      await start(program)
-      return readable()
+      await start()
+      t.deepEqual(await readable(), before, what)
     }
-    for (const what of ['upgraded', 'restarted']) t.deepEqual(await restart(), before, what)
-    const rolledBack = await restart(old)
-    for (const [name, { count, last }] of Object.entries(rolledBack)) {
-      // Format 1 now has fewer chunks, so what is still stored beyond a large limit fits: the newest expired message,
-      // and a backlog.
-      const isRoomier = release === 'fde71e2d' && name.startsWith('large')
-      const most = !isRoomier ? 0 : name === 'large-backlog' ? Infinity : 1
-      const more = count - before[name]!.count
-      t.true(more >= 0 && more <= most && last === before[name]!.last, `${name}: ${more} more`)
-    }
-    t.deepEqual(await restart(), rolledBack, 'upgraded again')
   })

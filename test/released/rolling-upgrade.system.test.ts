@@ -1,18 +1,21 @@
 /**
- * A cluster under load is upgraded server by server, and one server is rolled back. It keeps its feature level until an
- * operator raises it; then a version that does not speak that level is refused. No loss, no duplicates, one order.
+ * A cluster of the last release is upgraded server by server under load, and one server is rolled back. Its feature
+ * level then rises by itself, and the release is refused. No loss, no duplicates, one order.
  */
-import { connect, register } from '@jwp/client'
 import { newestLevel } from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
+import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { join } from 'node:path'
 import { Workload } from '../support/workload.js'
 import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
-/** @param speaks the newest feature level of that commit */
-const upgrade = test.macro(async (t, commit: string, speaks: number) => {
-  const { jwp: old } = await buildOf(commit)
+/** The newest feature level of the release. */
+const speaks = 7
+
+const upgrade = test.macro(async (t, level: number) => {
+  const { jwp: old } = await buildOf('1e06946f')
   const cluster = new RealCluster(t)
   const run = async (
     letter: string,
@@ -43,39 +46,40 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   await start('a', undefined, old)
   await start('b', 'a', old)
   await start('c', 'a', old)
+  if (level > 1)
+    t.is((await run('before', 'level', String(level), '-rp', String(cluster.server('a').port))).exitCode, 0)
+  t.like(await levelOf('a'), { log: level })
   const workload = new Workload(t, cluster)
   await workload.join('a', 'b', 'c')
   await workload.publishSteadily()
 
   await replace('b', 'a')
-  if (speaks < newestLevel) {
-    const early = await run('early', 'level', String(newestLevel), '-rp', String(cluster.server('b').port))
-    t.is(early.exitCode, 1)
-    t.regex(early.said, new RegExp(`cannot go to .*localhost:\\d+.*, which speaks? level ${speaks} only`))
-  }
+  const early = await run('early', 'level', String(newestLevel), '-rp', String(cluster.server('b').port))
+  t.is(early.exitCode, 1)
+  t.regex(early.said, new RegExp(`cannot go to .*localhost:\\d+.*, which speaks? level ${speaks} only`))
+  t.like(await levelOf('a'), { log: lowestLevel })
   await replace('c', 'a')
   // Roll one server back, and upgrade it again.
   await replace('b', 'a', old)
   await replace('b', 'a')
   await replace('a')
-  if (speaks === 1) {
-    // All servers are upgraded, but the feature level must not rise by itself, since that would prevent a rollback. A
-    // password change needs level 2, so it is still refused.
-    const account = { servers: [`localhost:${cluster.server('a').port}`], username: 'ann', secret: 'horse' }
-    await register(account)
-    const ann = await connect(account)
-    await t.throwsAsync(ann.changeSecret('horse', 'battery'), { message: /then run "jwp level 2"/ })
-    await ann.close()
-  }
-  t.like(await levelOf('c'), { log: 1 })
+  t.like(await levelOf('c'), { log: lowestLevel })
 
-  const raised = await run('raise', 'level', String(newestLevel), '-rp', String(cluster.server('c').port))
-  t.is(raised.exitCode, 0, raised.said)
+  if (level === 1)
+    await eventually(
+      'the level has risen',
+      async () => (await cluster.status('c'))?.levels?.log === newestLevel,
+      180_000,
+      1_000,
+    )
+  // A script that finishes an upgrade works whether or not the level has risen already.
+  for (const asked of [newestLevel, lowestLevel]) {
+    const raised = await run('raise', 'level', String(asked), '-rp', String(cluster.server('c').port))
+    t.deepEqual(raised, { exitCode: 0, said: `done: the cluster is at feature level ${newestLevel}\n` })
+  }
   await workload.untilAcknowledged(10)
   for (const letter of ['a', 'b', 'c'])
     t.deepEqual(await levelOf(letter), { log: newestLevel, speaks: newestLevel })
-
-  if (speaks === newestLevel) return workload.assertDelivery()
 
   const { port } = cluster.server('a')
   const late = cluster.startCommand('late', 0, [
@@ -101,11 +105,20 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   await workload.assertDelivery()
 })
 
-test.serial('rolling upgrade from release 1e06946f', upgrade, '1e06946f', 7)
-test.serial('rolling upgrade from release 806bf182', upgrade, '806bf182', 7)
-test.serial('rolling upgrade from release fde71e2d', upgrade, 'fde71e2d', 6)
-test.serial('rolling upgrade from release 873154ce', upgrade, '873154ce', 5)
-test.serial('rolling upgrade from release 885565d1', upgrade, '885565d1', 4)
-test.serial('rolling upgrade from release 2d5258b8', upgrade, '2d5258b8', 3)
-test.serial('rolling upgrade from release cc1a9ffd', upgrade, 'cc1a9ffd', 2)
-test.serial('rolling upgrade from commit b8ee1cac, which predates feature levels', upgrade, 'b8ee1cac', 1)
+for (const level of [1, 3, 7])
+  test.serial(`rolling upgrade from release 1e06946f at feature level ${level}`, upgrade, level)
+
+test.serial('a server of an earlier release is told that it is too old, in either direction', async (t) => {
+  const old = { program: (await buildOf('fde71e2d')).jwp }
+  for (const [parent, child] of [
+    [old, {}],
+    [{}, old],
+  ]) {
+    const cluster = new RealCluster(t)
+    const { port } = await cluster.startServer('a', undefined, [], parent)
+    const argv = ['server', '-lp', String(await cluster.portFor('b')), '-rp', String(port), '-s', 'aaa']
+    const joiner = cluster.start('b', 0, argv, {}, child)
+    t.is(await joiner.ended, 4)
+    t.regex(joiner.printed(), /a log at level 7 cannot go to .*, which speaks? level 6 only/)
+  }
+})

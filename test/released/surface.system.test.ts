@@ -16,7 +16,6 @@ const unchecked = new Set(categories)
 
 /** What our own packages still import from a public entry point. Any release may change these names. */
 const internalExports: typeof surface = {
-  '@jwp/server': ['LevelAnswer', 'StatusLines', 'walkNetwork'],
   '@jwp/simulator': ['nodePlatform', 'replayCommand'],
 }
 

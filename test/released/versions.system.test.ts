@@ -3,8 +3,8 @@ import test from 'ava'
 import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
-test('jwp tree and jwp level show every version in a cluster with release 873154ce', async (t) => {
-  const old = { program: (await buildOf('873154ce')).jwp }
+test('jwp tree and jwp level show every version in a cluster with release 1e06946f', async (t) => {
+  const old = { program: (await buildOf('1e06946f')).jwp }
   const cluster = new RealCluster(t)
   await cluster.startClock()
   await cluster.startServer('a', undefined, ['--name', 'a'], old)
@@ -24,11 +24,11 @@ test('jwp tree and jwp level show every version in a cluster with release 873154
 
   for (const server of ['a', 'b']) {
     const level = await run(server, ['level'])
-    t.regex(level, bothBehind)
     for (const output of [level, await run(server, ['tree']), await run(server, ['tree'], old)])
-      for (const [name, version] of Object.entries({ a: '0.1.0', b: softwareVersion, c: '0.1.0' }))
+      for (const [name, version] of Object.entries({ a: '0.4.0', b: softwareVersion, c: '0.4.0' }))
         t.regex(output, new RegExp(`^\\W*${name} .* jwp ${version}`, 'm'))
-    t.regex(await run(server, ['level', String(newestLevel)]), /^1\n.*upgrade JWP on a, c$/ms)
   }
+  t.regex(await run('b', ['level']), bothBehind)
+  t.regex(await run('b', ['level', String(newestLevel)]), /^1\n.*upgrade JWP on a, c$/ms)
   t.regex(await run('b', ['level'], old), bothBehind)
 })

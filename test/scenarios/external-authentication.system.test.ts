@@ -91,7 +91,7 @@ test('a client can log in with only a signed token', async (t) => {
 function programFlags({ folder }: RealCluster): string[] {
   const file = join(folder, 'who.sh')
   writeFileSync(file, program)
-  return ['--auth-command', `sh ${file}`, '--level', 'newest']
+  return ['--auth-command', `sh ${file}`]
 }
 
 /** What `jwp users` prints at server a. */
@@ -124,7 +124,7 @@ test('operators can list, kick and ban external users, but their accounts cannot
 
 test("a deleted username passes to its external user, who gets new messages but none of the old account's", async (t) => {
   const cluster = new RealCluster(t)
-  const a = await cluster.startServer('a', undefined, ['--level', 'newest'])
+  const a = await cluster.startServer('a')
   await register({ servers: [`localhost:${a.port}`], username: 'ann', secret: 'old' })
   const b = await cluster.startServer('b', 'a', [...programFlags(cluster), '--anonymous', 'allow'])
   const topic = inboxOf('ann')

@@ -83,7 +83,7 @@ test("servers, commands and client certificates work if the public certificate c
       ...[...cluster.tlsFlags(), ...flags, ...more],
     ])
   const a = serve('a', await cluster.portFor('a'))
-  await eventually('a warns', () => a.printed().includes("also covers this server's own address, localhost"))
+  await eventually('a listens', () => a.printed().includes('listening on port'))
   const b = serve('b', await cluster.portFor('b'), '-rh', 'localhost', '-rp', String(a.port))
   await eventually('b listens', () => b.printed().includes('listening on port'))
 

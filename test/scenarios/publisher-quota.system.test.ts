@@ -69,7 +69,7 @@ test("restarts do not reset a user's publisher quota, and refused messages are r
 
 test("both log entries written for an Idempotency-Key count towards the user's quota, also at other servers", async (t) => {
   const cluster = new RealCluster(t)
-  const flags = ['--quota-memory', '1MiB', '--level', 'keep', '--trusted-address', '127.0.0.1']
+  const flags = ['--quota-memory', '1MiB', '--trusted-address', '127.0.0.1']
   const a = await cluster.startServer('a', undefined, flags)
   const { port } = await cluster.startServer('b', 'a', flags)
   await register({ servers: `127.0.0.1:${port}`, username: 'greedy', secret: 'pw' })

@@ -31,31 +31,29 @@ async function start(t: ExecutionContext, ...flags: string[]) {
   return { cluster, port, jwp, device, add, login: { servers: `localhost:${port}`, secret: 'pw' } }
 }
 
-for (const flags of [[], ['--level', 'keep']])
-  test(`only unban lifts a ban, whatever becomes of the account ${flags.join(' ')}`, async (t) => {
-    const { jwp, add, login } = await start(t, ...flags)
-    if (flags.length > 0) await jwp('level 2')
-    const ann = { ...login, username: 'ann' }
-    await add('ann')
-    await jwp('users ban ann --reason spam')
-    t.regex(await jwp('users delete ann'), /ann stays banned/)
-    await t.throwsAsync(register(ann), { code: 'banned' })
-    t.regex(await jwp('users list --all'), /ann.*banned.*spam/)
-    t.regex(await add('ann'), /ann stays banned/)
-    await t.throwsAsync(connect(ann), { code: 'banned', message: /spam/ })
-    await jwp('users unban ann')
-    await (await connect(ann)).close()
+test('only unban lifts a ban, whatever becomes of the account', async (t) => {
+  const { jwp, add, login } = await start(t)
+  const ann = { ...login, username: 'ann' }
+  await add('ann')
+  await jwp('users ban ann --reason spam')
+  t.regex(await jwp('users delete ann'), /ann stays banned/)
+  await t.throwsAsync(register(ann), { code: 'banned' })
+  t.regex(await jwp('users list --all'), /ann.*banned.*spam/)
+  t.regex(await add('ann'), /ann stays banned/)
+  await t.throwsAsync(connect(ann), { code: 'banned', message: /spam/ })
+  await jwp('users unban ann')
+  await (await connect(ann)).close()
 
-    await jwp('users ban ann')
-    await jwp('users delete ann')
-    await jwp('users unban ann')
-    await register(ann)
-    await (await connect(ann)).close()
-    t.deepEqual(
-      (await jwp('log --admin')).match(/\w+(?= ann)/g),
-      'add ban delete add unban ban delete unban'.split(' '),
-    )
-  })
+  await jwp('users ban ann')
+  await jwp('users delete ann')
+  await jwp('users unban ann')
+  await register(ann)
+  await (await connect(ann)).close()
+  t.deepEqual(
+    (await jwp('log --admin')).match(/\w+(?= ann)/g),
+    'add ban delete add unban ban delete unban'.split(' '),
+  )
+})
 
 test('a banned or deleted user publishes no will, and a kicked one does', async (t) => {
   const { cluster, jwp, device, add } = await start(t)

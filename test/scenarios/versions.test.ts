@@ -94,21 +94,21 @@ test('a new server refuses an old server, tool or root with an explanation', asy
   ]) {
     const answer = await answerTo(t, port, question)
     t.is(answer.type, 'AUTHENTICATION_FAIL')
-    t.regex(answer.info!, /^no protocol version in common: this server speaks versions 2 to 3, you /)
+    t.regex(answer.info!, /^no protocol version in common: this server speaks version 3, you /)
   }
   const status = (await cluster.status('a'))!
-  t.like(status, { version: softwareVersion, protocol: [2, 3] })
+  t.like(status, { version: softwareVersion, protocol: [3, 3] })
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
-  const info = `jwp_version_info{version="${softwareVersion}",protocol_oldest="2",protocol_newest="3"} 1`
+  const info = `jwp_version_info{version="${softwareVersion}",protocol_oldest="3",protocol_newest="3"} 1`
   t.true(metrics.includes(info))
   const tree = cluster.start('tree', 0, ['tree', `localhost:${port}`, '-s', 'aaa'])
   t.is(await tree.ended, 0)
-  t.true(tree.printed().includes(`jwp ${softwareVersion}, protocol 2`))
+  t.true(tree.printed().includes(`jwp ${softwareVersion}, protocol 3`))
   const json = cluster.start('tree', 0, ['tree', `localhost:${port}`, '-s', 'aaa', '--json'])
   t.is(await json.ended, 0)
   t.like((JSON.parse(json.printed()) as { servers: object[] }).servers[0], {
     version: softwareVersion,
-    protocol: [2, 3],
+    protocol: [3, 3],
   })
 })
 
@@ -120,11 +120,11 @@ test('a new server or tool that contacts an old server exits with code 4 and an 
   const argv = ['server', '-lp', String(await freePort()), '-rp', String(old.port), '-s', 'aaa', '-ms', 'bbb']
   const server = cluster.start('b', 0, argv)
   t.is(await server.ended, 4)
-  t.regex(server.printed(), /no protocol version in common: this server speaks versions 2 to 3, that one/)
+  t.regex(server.printed(), /no protocol version in common: this server speaks version 3, that one/)
   t.true(old.asked.length <= 2, `asked ${old.asked.length} times`)
   const tree = cluster.start('tree', 0, ['tree', `localhost:${old.port}`, '-s', 'aaa'])
   t.is(await tree.ended, 4)
-  t.regex(tree.printed(), /no protocol version in common: this jwp speaks versions 2 to 3, that server/)
+  t.regex(tree.printed(), /no protocol version in common: this jwp speaks version 3, that server/)
 })
 
 test('with an incompatible clock server, the root falls back to its local (hybrid) time and logs why', async (t) => {
@@ -144,7 +144,7 @@ test('with an incompatible clock server, the root falls back to its local (hybri
   await eventually(
     'the log says why',
     () =>
-      /no protocol version in common: this server speaks versions 1 to 2, the clock/.test(server.printed()) ||
+      /no protocol version in common: this server speaks version 2, the clock/.test(server.printed()) ||
       undefined,
   )
   // The status is cached for 100 ms, so it may be older than the log line.
@@ -154,5 +154,5 @@ test('with an incompatible clock server, the root falls back to its local (hybri
   const clock = await cluster.startClock()
   const answer = await answerTo(t, clock.port, { type: 'TIME', nonce: 1, count: 1, atLeast: 0 })
   t.is(answer.type, 'TIME_REFUSED')
-  t.regex(answer.info!, /no protocol version in common: this clock speaks versions 1 to 2, the server/)
+  t.regex(answer.info!, /no protocol version in common: this clock speaks version 2, the server/)
 })

@@ -11,17 +11,8 @@ import { waitForLock } from './wait-for-lock.js'
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const cache = join(root, 'node_modules/.cache/jwp-releases')
 
-/** The commits that were released, oldest first. Each has a `test/released/surface-COMMIT.json`. */
-export const releases = [
-  'fe26327',
-  'cc1a9ffd',
-  '2d5258b8',
-  '885565d1',
-  '873154ce',
-  'fde71e2d',
-  '806bf182',
-  '1e06946f',
-] as const
+/** The release from which a cluster can be upgraded without a stop. */
+export const lastRelease = '1e06946f'
 
 export interface Build {
   /** The path of the release's `jwp` script. */

@@ -19,7 +19,7 @@ test('bans, passwords, the feature level and the audit log survive a restart and
     await register({ servers: [`localhost:${port}`], username, secret: 'old' })
   const ann = jwp.start(`sub news -rp ${port} -u ann -s old`)
   await jwp.runUntil('users', /^ann/)
-  for (const change of ['level 2', 'users ban ann', 'users passwd bob --new-secret new'])
+  for (const change of ['level 8', 'users ban ann', 'users passwd bob --new-secret new'])
     t.is((await jwp.run(`${change} --as eve`)).exitCode, 0)
   t.like(await ann.ended, { exitCode: 4, stderr: 'error: ann is banned\n' })
   const backup = join(jwp.folder, 'backup')
@@ -30,8 +30,8 @@ test('bans, passwords, the feature level and the audit log survive a restart and
 
   for (const at of [port, other]) {
     await start(at)
-    await jwp.runUntil(`log --admin -rp ${at}`, /eve: level 2\n.*eve: ban ann\n.*eve: passwd bob\n$/)
-    t.regex((await jwp.run(`level -rp ${at}`)).stdout, /at feature level 2/)
+    await jwp.runUntil(`log --admin -rp ${at}`, /eve: level 8\n.*eve: ban ann\n.*eve: passwd bob\n$/)
+    t.regex((await jwp.run(`level -rp ${at}`)).stdout, /at feature level 8/)
     const logIn = (username: string, secret: string) =>
       connect({ servers: [`localhost:${at}`], username, secret })
     await t.throwsAsync(logIn('ann', 'old'), { message: 'ann is banned' })

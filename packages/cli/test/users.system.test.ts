@@ -40,11 +40,11 @@ test('jwp users lists, disconnects and deletes users and resets passwords; the l
   t.is((await jwp.run('users delete ann')).exitCode, 0)
   await t.throwsAsync(connect({ servers, username: 'ann', secret }), { message: 'ann is not registered' })
   const admin = (await jwp.run('log --admin')).stdout.trimEnd().split('\n')
-  t.regex(admin[0]!, /^\d+ \S+Z the root: level 2$/)
+  t.regex(admin[0]!, /^\d+ \S+Z the root: level 7$/)
   t.regex(admin[1]!, /^\d+ \S+Z bob: ban ann: spam$/)
   t.deepEqual(
     admin.map((line) => line.split(': ').slice(1).join(': ')),
-    ['level 2', 'ban ann: spam', 'unban ann', 'level 7', 'passwd ann', 'delete ann'],
+    ['level 7', 'ban ann: spam', 'unban ann', 'passwd ann', 'delete ann'],
   )
   t.regex((await jwp.run('log')).stdout, /activity by \S+: \{"text":"still here"/)
   const unknown = await jwp.run('users ban nobody')

@@ -75,7 +75,7 @@ function answersTo(link: Link, requests: readonly object[], awaited = requests.l
       got.push(...(messages as Grant[]))
       if (got.length >= awaited) resolve(got)
     }
-    for (const request of requests) link.send({ versions: [1, 1], version: 1, ...request })
+    for (const request of requests) link.send({ versions: [2, 2], version: 2, ...request })
     link.flush()
   })
 }
@@ -227,7 +227,7 @@ test('a peer that keeps sending requests without reading the answers is disconne
   // The loop's bound produces several times more answers than one link buffers.
   for (let batch = 0; batch < 2_000 && servers() === 2; batch++) {
     for (let nonce = 0; nonce < 500; nonce++)
-      link.send({ type: 'TIME', versions: [1, 1], nonce, count: 0, atLeast: 0 })
+      link.send({ type: 'TIME', versions: [2, 2], nonce, count: 0, atLeast: 0 })
     link.flush()
     await new Promise((resolve) => setImmediate(resolve))
   }

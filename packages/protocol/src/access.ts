@@ -52,7 +52,7 @@ export interface AccessBody extends AccessKey {
 }
 
 export interface AccessRow extends AccessKey, Contested<Verdict> {
-  /** A subscribe rule's earlier verdicts, oldest first, each with the index that ended it. Older servers ignore it. */
+  /** A subscribe rule's earlier verdicts, oldest first, each with the index that ended it. */
   readonly earlier?: readonly (readonly [until: LogIndex, Verdict])[] | undefined
 }
 

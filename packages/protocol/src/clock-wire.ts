@@ -1,6 +1,6 @@
 /**
- * Encodes and validates the messages between a root and a clock. From protocol version 2, they switch to a fixed binary
- * layout after the first answer.
+ * Encodes and validates the messages between a root and a clock. They switch to a fixed binary layout
+ * after the first answer.
  */
 import { countAt, expectLength, finiteAt, MalformedBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
@@ -23,17 +23,14 @@ const checks: Readonly<Record<ClockMessageType, Check<object>>> = {
 /** The first byte of a packed message. */
 const tags = { TIME: 1, GRANT: 2 } as const
 const packedBytes = 25
-/** The first protocol version with packed TIME and GRANT messages. */
-const packedFrom = 2
 
 /** Whether to send packed messages to a peer, judging by its last message. */
 export function speaksPackedClock(raw: unknown): boolean {
   if (raw instanceof Uint8Array) return true
-  const { type, version } = (raw ?? {}) as Readonly<Record<string, unknown>>
+  const { type } = (raw ?? {}) as Readonly<Record<string, unknown>>
   // Only a clock's answer can switch the link to packed messages. A request that is not packed gets an answer that is
   // not packed either.
-  if (type !== 'GRANT' && type !== 'NOT_LEADER') return false
-  return (versionRangeFrom(version)?.[1] ?? 0) >= packedFrom
+  return type === 'GRANT' || type === 'NOT_LEADER'
 }
 
 /** Packs TIME or GRANT for a link that has agreed on a version. All other messages use `clockMessageToWire`. */
@@ -50,12 +47,9 @@ export function packClockMessage(
 }
 
 /** A request carries the versions that its sender supports, and an answer the agreed one. */
-export function clockMessageToWire(
-  message: ClockMessage,
-  spoken: number = clockProtocolVersions[1],
-): Readonly<Record<string, unknown>> {
+export function clockMessageToWire(message: ClockMessage): Readonly<Record<string, unknown>> {
   if (message.type === 'TIME') return { ...message, versions: clockProtocolVersions }
-  return { ...message, version: spoken }
+  return { ...message, version: clockProtocolVersions[1] }
 }
 
 /** @throws MalformedMessage, ForeignVersion */
@@ -66,12 +60,6 @@ export function clockMessageFromWire(raw: unknown): ClockMessage {
     throw new MalformedMessage('not a message of the clock protocol')
   checkVersion(raw as Readonly<Record<string, unknown>>, type)
   return { ...checks[type as ClockMessageType](raw, type), type } as ClockMessage
-}
-
-/** The highest protocol version in common, for a request that `clockMessageFromWire` has accepted. */
-export function clockVersionSpoken(question: unknown): number {
-  const theirs = versionRangeFrom((question as { versions?: unknown }).versions)
-  return (theirs && highestInCommon(clockProtocolVersions, theirs)) ?? clockProtocolVersions[1]
 }
 
 function unpackClockMessage(bytes: Uint8Array): ClockMessage {

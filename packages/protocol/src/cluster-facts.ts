@@ -1,4 +1,4 @@
-/** Cluster metadata that servers exchange outside the replicated log. Older releases send none of it. */
+/** Cluster metadata that servers exchange outside the replicated log. */
 import type { Epoch, ServerName } from './ids.js'
 import { maxServerNameLength } from './limits.js'
 import { count, finite, flag, list, maybe, oneOf, record, text } from './shape.js'

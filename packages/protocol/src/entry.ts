@@ -113,7 +113,7 @@ export interface RegisterBody {
   readonly username: string
   /** The password salt, in hex. */
   readonly salt: string
-  /** The hash of secret and salt, in hex: scrypt, or from feature level 7 a fast hash if the salt says so. */
+  /** The hash of secret and salt, in hex: scrypt, or a fast hash if the salt says so. */
   readonly verifier: string
   /** The account id (`accountOf`), if the password has changed since the registration. */
   readonly account?: string | undefined

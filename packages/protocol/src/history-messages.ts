@@ -1,4 +1,4 @@
-/** The messages that copy history between tree neighbours. Sent only to servers that support feature level 3. */
+/** The messages that copy history between tree neighbours. */
 import type { Epoch, LogIndex, PublisherId, Timestamp } from './ids.js'
 import { maxFrameBytes, maxTopicBytes } from './limits.js'
 import { bytes, count, flag, list, maybe, pair, record, text } from './shape.js'
@@ -29,26 +29,25 @@ interface Part {
   readonly forgotten: Positions
   /**
    * For each filter whose messages are kept for a subscriber, the position of the newest matching message that was
-   * removed, where that is more exact than `forgotten`. Older servers ignore it.
+   * removed, where that is more exact than `forgotten`.
    */
   readonly tracked?: Positions | undefined
   /**
    * Summarises removed messages by alphabetical ranges of topic names. `unnamed` is the newest removal that is not
-   * attributed to a range. Older servers ignore this field.
+   * attributed to a range.
    */
   readonly byName?: NamedLosses | undefined
   /**
    * For each topic, the log index of the newest removed QoS 1 or 2 message, if it is older than the one in `removed`.
-   * Older servers ignore it.
    */
   readonly removedReliable?: readonly (readonly [topic: string, LogIndex])[] | undefined
   readonly untracked: Timestamp
-  /** Like `forgotten` and `byName`, for the messages that had not expired. Older servers ignore it. */
+  /** Like `forgotten` and `byName`, for the messages that had not expired. */
   readonly missed?: { readonly rows: Positions; readonly byName: NamedLosses } | undefined
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
-  /** For each `skip` entry's index, the log ranges of the messages that it replaces. Older servers ignore it. */
+  /** For each `skip` entry's index, the log ranges of the messages that it replaces. */
   readonly skipOrigins?: readonly (readonly [LogIndex, readonly Range[]])[] | undefined
-  /** For each `skip` entry's index, the topics that it lists. Older servers ignore it. */
+  /** For each `skip` entry's index, the topics that it lists. */
   readonly skipTopics?: readonly (readonly [LogIndex, SkippedTopicList])[] | undefined
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
@@ -60,7 +59,6 @@ interface NamedLosses {
 
 /**
  * Describes a set of removed messages: the position of the newest, and log index intervals that contain all of them.
- * Older servers ignore the intervals.
  */
 type Loss = Positions[number][1] & { readonly intervals?: Intervals | undefined }
 
@@ -77,7 +75,7 @@ export type HistoryMessage =
       readonly type: 'HISTORY_NEWS'
       readonly foreign: readonly Range[]
       /**
-       * The ages of stored messages, by timestamp. Sent only from a parent to its new child. Older servers ignore it.
+       * The ages of stored messages, by timestamp. Sent only from a parent to its new child.
        */
       readonly ages?: readonly (readonly [upTo: Timestamp, ageMs: number])[] | undefined
     }
@@ -109,7 +107,6 @@ export type HistoryMessage =
   | { readonly type: 'HISTORY_PART'; readonly nonce: number; readonly part?: Part | undefined }
   /**
    * Asks the receiver's branch for the matching messages in the log range (`after`, `upTo`]. `epoch` is that of `upTo`.
-   * Requires feature level 5.
    */
   | {
       readonly type: 'HISTORY_READ'

@@ -46,11 +46,9 @@ export { isMemberTopic, memberTopicOf, roomLimits, roomOf } from './rooms.js'
 export { whyNoRoom } from './room-names.js'
 export { specificityOf } from './filter-specificity.js'
 export { depthOf } from './json-depth.js'
-export { levelSix } from './level-six.js'
 export { skippedTopicListShape, type SkippedTopicList, type TopicNames } from './skipped-topics.js'
 export { shellWord } from './shell-word.js'
-export { levelSeven } from './level-seven.js'
-export { levelEight } from './level-eight.js'
+export { lowestLevel } from './levels.js'
 export {
   decodeProperties,
   encodeProperties,

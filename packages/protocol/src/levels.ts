@@ -12,6 +12,9 @@ import { count, list, MalformedMessage, maybe, record, text, type Check } from '
 /** The newest feature level that this release supports. Raise it whenever older releases would misread new entries. */
 export const newestLevel = 8
 
+/** Every cluster runs at this level or above. Only the entries that earlier releases logged can be below it. */
+export const lowestLevel = 7
+
 /**
  * The feature level that introduced each entry kind.
  * - 1: the kinds that predate feature levels.
@@ -96,26 +99,19 @@ export interface TreeLevels {
    * the sender knows.
    */
   readonly by?: readonly string[] | undefined
-  /**
-   * The highest feature level supported by the oldest release that has ever run in the cluster. Absent if it equals
-   * `speaks`, or if the log has already reached level `speaks`.
-   */
-  readonly oldest?: number | undefined
 }
 
 export const treeLevelsShape: Check<TreeLevels> = record({
   log: count,
   speaks: count,
   by: maybe(list(text(maxServerNameLength), maxNamed)),
-  oldest: maybe(count),
 })
 
 /**
- * The levels that a neighbour reports for its side of the tree. Servers that predate feature levels report none, and
- * count as level 1.
+ * The levels that a neighbour reports for its side of the tree.
  * @param name the neighbour, which is listed in `by` if it is outdated
  */
-export function levelsOf(name: string, said: TreeLevels = { log: 1, speaks: 1 }): TreeLevels {
+export function levelsOf(name: string, said: TreeLevels): TreeLevels {
   return said.by !== undefined || said.speaks >= newestLevel ? said : { ...said, by: [name] }
 }
 

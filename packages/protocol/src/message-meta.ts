@@ -28,7 +28,7 @@ export interface MessageMeta {
   /**
    * Makes a room member's update conditional: it has no effect if the member has changed meanwhile. The value is the
    * publisher and sequence number of the retained message to replace. If there is no such message, it is an empty name
-   * and the publishing server's applied index. Requires feature level 6.
+   * and the publishing server's applied index.
    */
   readonly replaces?: readonly [publisher: string, n: number]
   /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
@@ -49,7 +49,7 @@ export interface MessageMeta {
   /**
    * Identifies the connection of `session` that published the message. For a QoS 1 message that may be resent, it also
    * has the packet id and a content hash. The field `stamp` cannot be used for this, because older servers treat a
-   * message with `stamp` but no `receipt` as a will. Requires feature level 5.
+   * message with `stamp` but no `receipt` as a will.
    */
   readonly origin?: readonly [stamp: number] | readonly [stamp: number, id: number, hash: number]
   /** Which member of the activity holds the payload; absent: it is the activity. */

@@ -39,7 +39,7 @@ export interface LogoutBody {
    * already removed the server's connections from the presence table.
    */
   readonly recipient?: string | undefined
-  /** Why the connection has ended. Older servers neither write nor read it. */
+  /** Why the connection has ended. */
   readonly reason?: string | undefined
 }
 
@@ -91,7 +91,7 @@ export interface CursorBody {
      * for all its subscriptions.
      */
     readonly held?: boolean | undefined
-    /** If set, the cursor moves only if it has reached this position. Requires feature level 7. */
+    /** If set, the cursor moves only if it has reached this position. */
     readonly from?: LogPosition | undefined
   }[]
 }

@@ -104,13 +104,10 @@ export type ServerMessage =
       readonly dry: boolean
       /** The sender cannot reach the servers that it was redirected to, and asks to exceed `--max-children`. */
       readonly insists?: boolean | undefined
-      /** The newest feature level that the sender supports (default: 1). */
-      readonly speaks?: number | undefined
-      /**
-       * The feature levels of the sender, or of its tree if it is a root. In all messages, absent if the sender
-       * predates feature levels.
-       */
-      readonly levels?: TreeLevels | undefined
+      /** The newest feature level that the sender supports. */
+      readonly speaks: number
+      /** The feature levels of the sender, or of its tree if it is a root. */
+      readonly levels: TreeLevels
       /** The origin of the sender's log; absent if the log is empty. */
       readonly origin?: Origin | undefined
       /** Absent if the sender has applied no ban, deletion or purge. */
@@ -150,10 +147,10 @@ export type ServerMessage =
       readonly everywhere: LogIndex
       readonly contacts: readonly Address[]
       readonly clock: ClockAddresses
-      /** The newest feature level that the sender supports (default: that of its whole tree). */
-      readonly speaks?: number | undefined
+      /** The newest feature level that the sender supports. */
+      readonly speaks: number
       /** The feature levels of the whole tree. */
-      readonly levels?: TreeLevels | undefined
+      readonly levels: TreeLevels
       /**
        * The child's address as the parent has recorded it. If the child gave a loopback address, the parent substitutes
        * the one from which it connected.
@@ -194,7 +191,7 @@ export type ServerMessage =
       readonly sinceMs: number
       readonly length: LogIndex
       /** The joining server's feature levels, as in AUTHENTICATE. */
-      readonly levels?: TreeLevels | undefined
+      readonly levels: TreeLevels
       readonly origin?: Origin | undefined
     }
   | {
@@ -309,7 +306,7 @@ export type ServerMessage =
       /** The sender is draining because its disk has stalled, so it acknowledges nothing. */
       readonly diskStalled?: boolean
       /** The feature levels of the whole subtree. */
-      readonly levels?: TreeLevels | undefined
+      readonly levels: TreeLevels
       /** Servers that were recently lost, have left, or have returned. */
       readonly states?: readonly MemberState[] | undefined
     }
@@ -324,7 +321,7 @@ export type ServerMessage =
       /** Servers that were recently lost, have left, or have returned. */
       readonly states?: readonly MemberState[] | undefined
       /** The feature levels of the whole tree. */
-      readonly levels?: TreeLevels | undefined
+      readonly levels: TreeLevels
       /** A server may be on the other side of a partition, so the log must be kept beyond its age limit. */
       readonly unreachable?: boolean | undefined
     }
@@ -424,7 +421,7 @@ export type ServerMessage =
       readonly sinceMs: number
       readonly strict?: StrictJoin | undefined
       /** The feature levels of the sender's tree. */
-      readonly levels?: TreeLevels | undefined
+      readonly levels: TreeLevels
       readonly origin?: Origin | undefined
     }
   /** The answer to PROBE: the sender's root, if any, and in `own` its tree's statistics if the sender is that root. */
@@ -444,7 +441,7 @@ export type ServerMessage =
       readonly count: number
       /** The sender is full, so any server with spare capacity should accept, whatever its own load. */
       readonly full?: boolean
-      /** The sender's disk has stalled, so accept only after completing a write. Older releases ignore this. */
+      /** The sender's disk has stalled, so accept only after completing a write. */
       readonly diskStalled?: boolean
     }
   /** The answer to OFFER: send `count` clients within two seconds. `clients` is the sender's load including them. */
@@ -500,7 +497,7 @@ export interface ServerStatus {
   readonly clients: number
   /** The limit on logged-in clients; absent if unlimited. */
   readonly maxClients?: number | undefined
-  /** Messages received from clients since startup. Absent in older releases. */
+  /** Messages received from clients since startup. */
   readonly messagesIn?: number | undefined
   readonly log: {
     readonly first: LogIndex
@@ -559,9 +556,9 @@ export interface ServerStatus {
   /** Absent if the server is not in strict mode. */
   readonly strict?: StrictStatus | undefined
   readonly leaving: boolean
-  /** The server is moving its clients and children elsewhere, so that it can be stopped. Absent in older releases. */
+  /** The server is moving its clients and children elsewhere, so that it can be stopped. */
   readonly draining?: boolean | undefined
-  /** The server's disk has exceeded `--disk-timeout`, and has not recovered. Absent in older releases. */
+  /** The server's disk has exceeded `--disk-timeout`, and has not recovered. */
   readonly diskStalled?: boolean | undefined
   readonly lastTimestamp: Timestamp
   /** The number of publishers that the log tracks; informational only. */

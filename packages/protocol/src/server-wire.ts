@@ -160,7 +160,7 @@ const why = oneOf(refusals)
 const versions = pair(count, count)
 const username = text(maxUsernameBytes)
 const digits = hex(maxHexDigits)
-const levels = maybe(treeLevelsShape)
+const levels = treeLevelsShape
 const origin = maybe(originShape)
 const settings = maybe(settingsShape)
 const states = maybe(memberStatesShape)
@@ -179,7 +179,7 @@ const status = record({
   protocol: versions,
   machine: maybe(machineFactsShape),
   speaks: maybe(count),
-  levels,
+  levels: maybe(levels),
   name,
   hostname: host,
   port,
@@ -249,7 +249,7 @@ const checks: Checks = {
     revoked,
     strict,
     settings,
-    speaks: maybe(count),
+    speaks: count,
   }),
   AUTHENTICATION_FAIL: record({ info, versions: maybe(versions) }),
   AUTHENTICATION_SUCCESS: record({
@@ -262,7 +262,7 @@ const checks: Checks = {
     everywhere: count,
     contacts: list(address, 4 * maxContacts),
     clock,
-    speaks: maybe(count),
+    speaks: count,
     levels,
     you: address,
     hasRules: maybe(flag),
@@ -271,7 +271,7 @@ const checks: Checks = {
     strict: standing,
     settings,
   }),
-  REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels }),
+  REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels: maybe(levels) }),
   CHECK: record({ ...joinFields, nonce: count }),
   CHECK_RESULT: record({
     nonce: count,
@@ -329,7 +329,7 @@ const checks: Checks = {
   PROBE_RESULT: record({
     root: maybe(ancestor),
     own: maybe(record({ length: count, size: count, sinceMs: finite })),
-    levels,
+    levels: maybe(levels),
     origin,
   }),
   OFFER: record({ secret, clients: count, count, full: maybe(flag), diskStalled: maybe(flag) }),

@@ -1,4 +1,4 @@
-/** The topics of the messages that a `skip` entry stands for. Older releases neither write nor read this list. */
+/** The topics of the messages that a `skip` entry stands for. */
 import { maxTopicBytes } from './limits.js'
 import { list, pair, record, text, type Check } from './shape.js'
 

@@ -2,7 +2,7 @@
 
 /** The topic for changes to the tree of servers. */
 export const eventsTopic = '$sys/events'
-/** The topic for clients' connects and disconnects. Requires feature level 6. */
+/** The topic for clients' connects and disconnects. */
 export const clientsTopic = '$sys/clients'
 
 export const isSystemTopic = (name: string | undefined): boolean =>

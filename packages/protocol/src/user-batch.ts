@@ -17,7 +17,7 @@ export interface CheckedUser {
 export interface BatchCheck {
   /** In the order of the request. The list ends early if comparing the passwords takes long. */
   readonly users: readonly CheckedUser[]
-  /** Whether random passwords get the fast hash, which needs feature level 7. */
+  /** Whether random passwords get the fast hash. False only at a server of 1e06946f below feature level 7. */
   readonly hasFastHash: boolean
   /** How many more accounts the quota allows, if there is one. */
   readonly room?: number

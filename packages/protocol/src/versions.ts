@@ -10,12 +10,9 @@ export type VersionRange = readonly [oldest: number, newest: number]
  * The server, client and clock protocols are versioned independently. Raise the second number with every change to that
  * protocol, and the first when an old version is dropped.
  */
-export const serverProtocolVersions: VersionRange = [2, 3]
+export const serverProtocolVersions: VersionRange = [3, 3]
 export const clientProtocolVersions: VersionRange = [1, 1]
-export const clockProtocolVersions: VersionRange = [1, 2]
-
-/** The server protocol versions that exchange feature levels. Older servers cannot join a log above level 1. */
-export const versionsWithLevels: VersionRange = [3, serverProtocolVersions[1]]
+export const clockProtocolVersions: VersionRange = [2, 2]
 
 /** The release's version. A test checks that it matches the packages' versions. */
 export const softwareVersion = '0.5.0'

@@ -50,7 +50,6 @@ for (const message of messages) {
 test("requests are packed once a clock has answered with version 2, and answers use the request's format", (t) => {
   const grant = { type: 'GRANT', nonce: 1, start: 5, count: 1 } as const
   t.true(speaksPackedClock(clockMessageToWire(grant)))
-  t.false(speaksPackedClock(clockMessageToWire(grant, 1)))
   t.false(speaksPackedClock(clockMessageToWire({ type: 'TIME', nonce: 1, count: 1, atLeast: 0 })))
   t.true(speaksPackedClock(packClockMessage(grant).toBytes()))
 })
@@ -65,5 +64,5 @@ test("NOT_LEADER can carry the leader's address, which is validated", (t) => {
   const message: ClockMessage = { type: 'NOT_LEADER', nonce: 2, leader: { host: 'beta', port: 3779 } }
   t.deepEqual(clockMessageFromWire(structuredClone(clockMessageToWire(message))), message)
   for (const leader of [5, {}, { host: 'x' }, { host: 'x', port: 0 }, { host: 'x'.repeat(300), port: 1 }])
-    t.throws(() => clockMessageFromWire({ ...message, version: 1, leader }), { instanceOf: MalformedMessage })
+    t.throws(() => clockMessageFromWire({ ...message, version: 2, leader }), { instanceOf: MalformedMessage })
 })

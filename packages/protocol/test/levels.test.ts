@@ -32,21 +32,21 @@ test('reading a batch requires the highest feature level of its entries, and an 
 })
 
 test('a tree supports only the feature level of its oldest servers, and lists those servers', (t) => {
-  const old = levelsOf('b', undefined)
+  const old = levelsOf('b', { log: 1, speaks: 1 })
   t.deepEqual(old, { log: 1, speaks: 1, by: ['b'] })
   const now = levelsOf('a', { log: 1, speaks: newestLevel })
   t.deepEqual(levelsTogether(1, [now, now]), { log: 1, speaks: newestLevel })
-  t.deepEqual(levelsTogether(1, [now, old, levelsOf('c', undefined), old]), {
+  t.deepEqual(levelsTogether(1, [now, old, levelsOf('c', { log: 1, speaks: 1 }), old]), {
     log: 1,
     speaks: 1,
     by: ['b', 'c'],
   })
-  const many = Array.from({ length: 20 }, (_, k) => levelsOf(`s${k}`, undefined))
+  const many = Array.from({ length: 20 }, (_, k) => levelsOf(`s${k}`, { log: 1, speaks: 1 }))
   t.is(levelsTogether(1, many).by?.length, 8)
 })
 
 test("two trees cannot merge while one of them cannot read the other's log", (t) => {
-  const old = levelsOf('b', undefined)
+  const old = levelsOf('b', { log: 1, speaks: 1 })
   const raised = { log: 2, speaks: 2 }
   const waiting = { log: 1, speaks: 2 }
   const words =

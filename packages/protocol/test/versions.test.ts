@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import {
   clockMessageFromWire,
   clockMessageToWire,
-  clockVersionSpoken,
   ForeignVersion,
   fromWire,
   highestInCommon,
@@ -30,8 +29,6 @@ test('peers agree on the highest protocol version in common, if there is one', (
   t.is(versionSpoken({ type: 'STATUS', secret: 'x', versions: [2, 7] }, [1, 3]), 3)
   t.is(versionSpoken({ type: 'REFUSE', why: 'busy', version: 2 }, [1, 3]), 2)
   t.is(versionSpoken({ type: 'HELD', batch: 1 }, [1, 3]), undefined)
-  t.is(clockVersionSpoken({ versions: [1, 7] }), 2)
-  t.is(clockVersionSpoken({ versions: [1, 1] }), 1)
 })
 
 test('an invalid version range is parsed as undefined', (t) => {
@@ -79,12 +76,12 @@ test('a version mismatch between server and clock gives an error that names both
   const question = { type: 'TIME', nonce: 1, count: 1, atLeast: 0 } as const
   t.throws(() => clockMessageFromWire(question), {
     instanceOf: ForeignVersion,
-    message: noVersionInCommon('this clock', [1, 2], 'the server', undefined),
+    message: noVersionInCommon('this clock', [2, 2], 'the server', undefined),
   })
   const grant = { type: 'GRANT', nonce: 1, start: 5, count: 1 } as const
   t.throws(() => clockMessageFromWire({ ...grant, version: 3 }), {
     instanceOf: ForeignVersion,
-    message: 'no protocol version in common: this server speaks versions 1 to 2, the clock version 3',
+    message: 'no protocol version in common: this server speaks version 2, the clock version 3',
   })
   for (const message of [question, grant])
     t.deepEqual(clockMessageFromWire(clockMessageToWire(message)), message)

@@ -18,7 +18,6 @@ test('one rule lets each named user publish below its own name', (t) => {
   const allowedTo = (name: string): string[] => topics.filter((topic) => publish(acl.connect(name), topic))
   t.deepEqual(allowedTo('ann'), ['dev/ann', 'dev/ann/t'])
   t.deepEqual(allowedTo('anonymous'), [])
-  t.is(acl.lone.core.status().levels?.log, 4)
 })
 
 test('{client} separates the devices of one user: live, retained, replayed and in the history', (t) => {
@@ -185,26 +184,11 @@ test('a stored rule with a literal {user} keeps its meaning, and can be listed a
   const stored = { who: 'everyone', may: 'publish', filter: 'dev/{user}' } as const
   const mark = [asPublisherId('old'), 1] as const
   const access: AccessRow[] = [{ ...stored, heads: [[...mark, 'allow']], knows: [mark] }]
-  const restored = { ...nothingStored, base: { ...nothingStored.base, access }, oldestLevel: 3 }
+  const restored = { ...nothingStored, base: { ...nothingStored.base, access } }
   const acl = new AclCore('closed', restored)
   const ann = acl.connect('ann')
   t.deepEqual([publish(ann, 'dev/ann'), publish(ann, 'dev/{user}')], [false, true])
   t.true(shownRuleOf(acl.lone.core.inspect().access()[0]!, 'allow').literal)
   t.is(acl.rule('default', 'publish', 'dev/{user}'), 'done')
   t.false(publish(ann, 'dev/{user}'))
-})
-
-test('in a cluster upgraded from feature level 3, only ACL rules that the older servers would misread require feature level 4', (t) => {
-  const acl = new AclCore('closed', { ...nothingStored, oldestLevel: 3 })
-  const newRules = (): unknown[] => [
-    acl.rule('allow', 'publish', 'a/{user}'),
-    acl.rule('allow', 'publish', 'a', 'users'),
-    acl.rule('allow', 'group', 'g'),
-  ]
-  for (const answer of newRules()) t.regex(String(answer), /then run "jwp level 4"/)
-  t.is(acl.rule('allow', 'subscribe', '$presence'), 'done')
-  t.is(acl.rule('allow', 'subscribe', 'a/{user}', 'everyone', true), 'done')
-  t.is(acl.lone.core.status().levels?.log, 1)
-  acl.lone.turn({ type: 'raise-level', request: 1, level: 4 })
-  t.deepEqual(newRules(), ['done', 'done', 'done'])
 })

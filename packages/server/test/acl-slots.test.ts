@@ -23,23 +23,22 @@ const rowOf = (filter: string, verdict: Verdict, n: number, by = 'a'): AccessRow
   ...{ heads: [[asPublisherId(by), n, verdict]], knows: [[asPublisherId(by), n]] },
 })
 
-function startedWith(count: number, verdict: Verdict, oldestLevel: number): AclCore {
+function startedWith(count: number, verdict: Verdict): AclCore {
   const access = Array.from({ length: count }, (_, k) => rowOf(`t/${k}`, verdict, k + 1))
-  return new AclCore('open', { ...nothingStored, base: { ...nothingStored.base, access }, oldestLevel })
+  return new AclCore('open', { ...nothingStored, base: { ...nothingStored.base, access } })
 }
 
-test('resetting an ACL rule makes space for another under the rule limit, at any feature level', (t) => {
-  const acl = startedWith(maxAccessRules, 'deny', 3)
+test('resetting an ACL rule makes space for another under the rule limit', (t) => {
+  const acl = startedWith(maxAccessRules, 'deny')
   t.regex(acl.rule('deny', 'publish', 'new')!, /limit of 4096 ACL rules/)
   t.is(acl.rule('allow', 'publish', 't/0'), 'done')
   t.is(acl.rule('default', 'publish', 't/1'), 'done')
   t.is(acl.rule('deny', 'publish', 'new'), 'done')
   t.regex(acl.rule('deny', 'publish', 't/1')!, /limit of 4096 ACL rules/)
-  t.is(acl.lone.core.status().levels?.log, 1)
 })
 
 test('the ACL table stays bounded while rules are added and reset, and a deleted rule can be added again', (t) => {
-  const acl = startedWith(maxAccessRules, 'default', 4)
+  const acl = startedWith(maxAccessRules, 'default')
   for (let k = 0; k < 50; k++)
     for (const verdict of ['allow', 'default'] as const) acl.rule(verdict, 'publish', `n/${k}`)
   const filters = acl.lone.core
@@ -52,12 +51,6 @@ test('the ACL table stays bounded while rules are added and reset, and a deleted
     [false, true, true],
   )
   t.is(acl.rule('allow', 'publish', 't/0'), 'done')
-})
-
-test('below feature level 4, the tombstones of removed ACL rules are never deleted, and too many of them block new rules', (t) => {
-  const acl = startedWith(2 * maxAccessRules, 'default', 3)
-  t.regex(acl.rule('deny', 'publish', 'new')!, /too many reset rules.*jwp level 4/)
-  t.is(acl.rule('deny', 'publish', 't/0'), 'done')
 })
 
 /**
@@ -104,7 +97,6 @@ test('a server that rejoins by snapshot republishes the ACL rules that the clust
   const changes = new AccessChanges(
     partial({
       permissions: afterForgetting().permissions,
-      levelGate: { open: () => undefined, whyNot: () => undefined },
       outbox: { push: () => undefined },
       platform,
       ownEntries: {

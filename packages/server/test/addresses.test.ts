@@ -9,7 +9,7 @@ import {
   type ServerMessage,
 } from '@jwp/protocol'
 import { asSeenFrom } from '#dist/core/replication/links/seen-addresses.js'
-import { authenticate } from './support/authenticate.js'
+import { authenticate, newestLevels } from './support/authenticate.js'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
@@ -57,7 +57,13 @@ test("localhost in a server message resolves to the sender's machine", (t) => {
   t.deepEqual(asSeenFrom('10.0.0.2', path(near)), path(far))
   t.deepEqual(asSeenFrom('127.0.0.1', path(near)), path(near), 'the same machine')
   t.deepEqual(asSeenFrom(undefined, path(near)), path(near))
-  const report = (...members: Address[]): ServerMessage => ({ type: 'REPORT', applied: 1, size: 2, members })
+  const report = (...members: Address[]): ServerMessage => ({
+    type: 'REPORT',
+    levels: newestLevels,
+    applied: 1,
+    size: 2,
+    members,
+  })
   t.deepEqual(asSeenFrom('10.0.0.2', report(near, far)), report(far, far))
   const redirect = (place: Address): ServerMessage => ({ type: 'REFUSE', why: 'full', redirect: place })
   t.deepEqual(asSeenFrom('10.0.0.2', redirect(near)), redirect(far))
@@ -67,6 +73,7 @@ test("if another machine's root advertises localhost in its probe, it is dialled
   const server = root()
   const probe = (length: number): ServerMessage => ({
     type: 'PROBE',
+    levels: newestLevels,
     secret: 'me',
     id: asServerId('b#1'),
     address: at('b', 'localhost', 5),
@@ -135,7 +142,14 @@ test('after another server rejects the secret stored for it, the root adopts the
   accept(server, accepted, 'c', authenticate(address('c')))
   const members = [address('c')]
   const strangers = [at('b', 'b', 5, 'new')]
-  const report: ServerMessage = { type: 'REPORT', applied: 0, size: 1, members, strangers }
+  const report: ServerMessage = {
+    type: 'REPORT',
+    levels: newestLevels,
+    applied: 0,
+    size: 1,
+    members,
+    strangers,
+  }
   server.turn({ type: 'link-message', link: accepted, message: report })
   t.is(remembered(server)?.find(({ name }) => name === asServerName('b'))?.secret, 'new')
 })

@@ -14,11 +14,14 @@ import {
   term,
 } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
+import { newestLevels } from './support/authenticate.js'
 
 type Success = ServerMessageOf<'AUTHENTICATION_SUCCESS'>
 
 const success = (over: Partial<Success> = {}): Success => ({
   type: 'AUTHENTICATION_SUCCESS',
+  speaks: newestLevels.speaks,
+  levels: newestLevels,
   id: idOf('parent'),
   path: [ancestor('parent'), ancestor('root')],
   succession: [ancestor('parent')],

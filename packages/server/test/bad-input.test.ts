@@ -177,6 +177,7 @@ const probe = {
   length: 0,
   size: 1,
   sinceMs: 0,
+  levels: { log: 7, speaks: 8 },
 }
 
 test('a server with a wrong secret receives only an authentication failure', async (t) => {

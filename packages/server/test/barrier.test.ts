@@ -53,7 +53,7 @@ test('concurrent logins share at most two read barriers in the log, and each wai
   root.turn({ type: 'start' })
   root.logIn('first')
   for (let i = 0; i < 3_000; i++) root.logIn(`user ${i}`)
-  t.is(root.core.figures().queueEntries, 1)
+  t.is(root.core.figures().queueEntries, 2, 'the feature level and one barrier')
   root.grant()
   t.deepEqual(
     root.answers,
@@ -75,7 +75,7 @@ test('timed-out logins are freed, and an uncommitted read barrier does not block
   }
   t.is(root.answers.length, 2_500)
   t.true(root.answers.every((info) => info.startsWith('not decided')))
-  t.true(root.core.figures().queueEntries <= 5)
+  t.true(root.core.figures().queueEntries <= 6, 'the feature level, and one barrier per round')
   root.logIn('last')
   for (let k = 0; k < 10 && root.answers.length === 2_500; k++) root.grant()
   t.is(root.answers.at(-1), 'last is not registered')

@@ -5,13 +5,14 @@ import { asEpoch, asPublisherId, type EntryKind, type LogEntry } from '@jwp/prot
 import { Amendments } from '#dist/core/broker/accounts/amendments.js'
 import { Directory } from '#dist/core/broker/accounts/directory.js'
 import { platform } from './support/component-fixture.js'
+import { loggedAt } from './support/logged-at.js'
 
 class Tables {
   readonly amendments = new Amendments({ platform })
   readonly directory = new Directory({
     platform,
     amendments: this.amendments,
-    clusterLevel: { inLog: 4 },
+    clusterLevel: loggedAt(4),
     onRegistered: () => undefined,
   })
   readonly #both = [this.amendments, this.directory]

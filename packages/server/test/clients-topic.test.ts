@@ -3,7 +3,6 @@ import type { ServerEvent } from '@jwp/server/core'
 import test from 'ava'
 import { ClientEventLimit } from '#dist/shell/logging/client-event-limit.js'
 import { HistoryCore } from './support/history-core.js'
-import { LoneCore } from './support/lone-core.js'
 import { connect, disconnect, subscribe } from './support/mqtt-fixture.js'
 import { operatorOf } from './support/operator-queries.js'
 
@@ -82,32 +81,6 @@ test('$sys/clients: a restart repeats no event, and reports the clients that it 
   t.deepEqual(
     eventsOf(connect(next, { clientId: 'back-end' }).send()).filter((line) => line.includes('device')),
     ['connected anonymous/device true', 'disconnected anonymous/device server-lost false'],
-  )
-})
-
-test('$sys/clients: an ACL rule, retention policy or purge for this topic requires feature level 6', (t) => {
-  const errors: string[] = []
-  const lone = new LoneCore({ limits: { level: 'keep' } }, (effect) => {
-    if (effect.type === 'answer-operator' && effect.info !== undefined) errors.push(effect.info)
-    return []
-  })
-  lone.turn({ type: 'raise-level', request: 1, level: 5 })
-  lone.turn(
-    {
-      type: 'change-access',
-      request: 2,
-      change: { who: 'users', may: 'subscribe', filter, verdict: 'allow' },
-    },
-    {
-      type: 'change-retention',
-      request: 3,
-      change: { does: 'set', filter, limits: { messages: 9 }, by: '' },
-    },
-    { type: 'change-retention', request: 4, change: { does: 'purge', filter, by: '' } },
-  )
-  t.deepEqual(
-    errors.map((info) => info.includes('needs level 6')),
-    [true, true, true],
   )
 })
 

@@ -96,7 +96,7 @@ test('a server that cannot read an old log entry from disk reports a disk failur
   const state = before.onDisk
   const log = new WatchedStore(state.base.index, state.runs)
   const server = new ManualCore({ disk: { restored: { ...state, runs: [] }, log, logCache } })
-  t.is(server.core.inspect().lastIndex, 61)
+  t.is(server.core.inspect().lastIndex, 62)
   log.isDamaged = true
   const effects: ServerEffect[] = server.turn({ type: 'start' })
   if (!effects.some(({ type }) => type === 'stop')) effects.push(...server.stored())

@@ -57,6 +57,7 @@ test('a name that is registered in the cluster keeps its own secret', (t) => {
   node.logIn('ann', 'cat')
   t.is(lastInfo(node), 'logged in as user ann')
   node.logIn('ann', 'horse')
+  node.commitForwarded()
   t.is(lastInfo(node), 'wrong secret for ann')
   t.is(answer(node, {}), undefined, 'the external source was not queried')
   node.logIn('', '', { username: undefined, secret: undefined, token: 'abc' })

@@ -14,6 +14,7 @@ import {
 } from '@jwp/protocol'
 import type { ServerCore, ServerEffect } from '@jwp/server/core'
 import { makeCore } from './support/make-core.js'
+import { newestLevels } from './support/authenticate.js'
 
 const parent: Address = { name: asServerName('p:1'), host: 'p', port: 1, secret: 'p' }
 const self: Address = { name: asServerName('me:2'), host: 'me', port: 2, secret: 'm' }
@@ -51,6 +52,8 @@ function child(): { core: ServerCore; tell: (message: ServerMessage) => readonly
   tell({ type: 'REFUSE', why: 'rooted' })
   tell({
     type: 'AUTHENTICATION_SUCCESS',
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
     id: parentId,
     path: [{ id: parentId, address: parent }],
     succession: [],

@@ -184,20 +184,6 @@ for (const [transient, expected] of [
     t.like(report(), { lag: 0, missed: 0, deadLetters: 0 })
   })
 
-test('below feature level 5, an expired request is not run, although the log cannot record it as skipped', (t) => {
-  const { lone, connect, send, report, logged } = setUp({ newestLevel: 4 })
-  const say = connect()
-  say(consume({ transient: true, concurrency: 0 }))
-  send({ timeoutMs: 1_000 }, 'late')
-  send({ timeoutMs: 60_000 }, 'patient')
-  lone.pass(1_500)
-  t.deepEqual(names(say(consume({ concurrency: 50 }))), ['patient'])
-  t.is(lone.core.status().levels?.log, 3)
-  t.true(logged.some((body) => body.includes('"assign"')))
-  t.false(logged.some((body) => body.includes('skipped')))
-  t.like(report(), { lag: 0, missed: 0 })
-})
-
 test('a request that expires during its backoff is not retried', (t) => {
   const { lone, connect, send, report } = setUp()
   const say = connect()

@@ -84,9 +84,9 @@ function createCluster() {
     return server
   }
 
-  const join = (a: number, b: number, speaks = 3): void => {
-    servers[a]!.copier.childJoined({ child: { link: b, speaks } } as never)
-    servers[b]!.copier.childJoined({ child: { link: a, speaks } } as never)
+  const join = (a: number, b: number): void => {
+    servers[a]!.copier.childJoined({ child: { link: b } } as never)
+    servers[b]!.copier.childJoined({ child: { link: a } } as never)
   }
 
   const run = (change = (message: ServerMessage) => message, steps = 500): void => {
@@ -232,14 +232,4 @@ test('history is copied more slowly while there is live traffic', (t) => {
     return sent.filter(({ message }) => message.type === 'HISTORY_PART').length
   })
   t.true(0 < besideLive! && besideLive! < alone!, `${besideLive} parts against ${alone}`)
-})
-
-test('a neighbour below feature level 3 is sent no history messages', (t) => {
-  const { add, join, run, sent } = createCluster()
-  const [old, fresh] = [add('disk'), add('disk')]
-  old.fill(0, base)
-  join(0, 1, 2)
-  run()
-  t.deepEqual(sent, [])
-  t.is(fresh.copier.status.missing, 1)
 })

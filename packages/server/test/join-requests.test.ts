@@ -23,12 +23,15 @@ import {
   term,
 } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
+import { newestLevels } from './support/authenticate.js'
 
 type Authenticate = ServerMessageOf<'AUTHENTICATE'>
 
 const joinRequest = (name: string, over: Partial<Authenticate> = {}): Authenticate => ({
   ...{
     type: 'AUTHENTICATE',
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
     secret: 'me',
     mysecret: name,
     name: asServerName(name),
@@ -40,7 +43,15 @@ const joinRequest = (name: string, over: Partial<Authenticate> = {}): Authentica
 })
 
 const checkOf = (name: string, nonce: number): ServerMessageOf<'CHECK'> => ({
-  ...{ type: 'CHECK', nonce, id: idOf(name), name: asServerName(name), hostname: name, port: 1 },
+  ...{
+    type: 'CHECK',
+    levels: newestLevels,
+    nonce,
+    id: idOf(name),
+    name: asServerName(name),
+    hostname: name,
+    port: 1,
+  },
   ...{ root: false, size: 1, sinceMs: 0, length: 0 },
 })
 

@@ -1,5 +1,14 @@
 /** The cluster's feature level: when it rises, which servers it excludes, and the replies to the operator. */
-import { asLinkId, asPublisherId, LogRun, newestLevel, type EntryKind, type LinkId } from '@jwp/protocol'
+import {
+  asLinkId,
+  asPublisherId,
+  EntryRun,
+  LogRun,
+  newestLevel,
+  type EntryKind,
+  type LinkId,
+} from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
 import { nothingStored, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
 import { LevelGuard } from '#dist/core/replication/levels/level-guard.js'
@@ -8,8 +17,13 @@ import { ManualCore, type CoreSettings } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 import { ancestor, bytes, ComponentFixture, platform, term } from './support/component-fixture.js'
 
-function aRoot(): ManualCore {
-  const root = new ManualCore({ disk: undefined })
+const old = { speaks: lowestLevel, levels: { log: lowestLevel, speaks: lowestLevel } }
+const tooOld = (name: string): string =>
+  `a log at level ${newestLevel} cannot go to ${name}, which speaks level ${lowestLevel} only: install a newer version of JWP there`
+
+function aRoot(settings: CoreSettings = {}): ManualCore {
+  // A silent child stays attached.
+  const root = new ManualCore({ disk: undefined, timing: { silenceLimitMs: 600_000 }, ...settings })
   root.turn({ type: 'start' })
   return root
 }
@@ -22,124 +36,95 @@ function joins(server: ManualCore, link: LinkId, name: string, more: object = {}
   )
 }
 
-/** Requests the level, and advances time until the change is logged. The clock server does not answer. */
-function raise(server: ManualCore, level: number): ServerEffect[] {
-  const effects = [...server.turn({ type: 'raise-level', request: 1, level })]
-  // A root that has lost its last child first checks whether it is alone.
-  for (let k = 0; k < 100; k++) {
-    server.pass(50)
+/** Advances time. The clock server does not answer. */
+function pass(server: ManualCore, ms: number): ServerEffect[] {
+  const effects: ServerEffect[] = []
+  for (let k = 0; k < ms / 100; k++) {
+    server.pass(100)
     effects.push(...server.turn({ type: 'tick' }))
+    if (server.changes.length > 0) effects.push(...server.stored())
   }
   return effects
 }
 
-const answersIn = (effects: readonly ServerEffect[]): ServerEffect[] =>
-  effects.filter(({ type }) => type === 'answer-operator')
-const answered = (info: string): object => ({ type: 'answer-operator', request: 1, info })
+/** Requests the level, and returns the answer's error, or `done`. */
+function raise(server: ManualCore, level: number): string | undefined {
+  const effects = [...server.turn({ type: 'raise-level', request: 1, level }), ...pass(server, 5_000)]
+  const answer = effects.find((effect) => effect.type === 'answer-operator')
+  return answer && (answer.info ?? 'done')
+}
 
-test('the feature level rises if all servers support it, and a repeated request is refused', (t) => {
-  const root = aRoot()
-  t.like(answersIn(raise(root, newestLevel))[0], { request: 1, info: undefined })
-  t.is(root.core.status().levels?.log, newestLevel)
-  t.deepEqual(answersIn(raise(root, newestLevel)), [
-    answered(`the cluster is already at feature level ${newestLevel}`),
-  ])
-  t.deepEqual(answersIn(raise(root, 1)), [
-    answered(`the cluster is already at feature level ${newestLevel}, and the level cannot be lowered`),
-  ])
-  t.regex(
-    JSON.stringify(answersIn(raise(root, newestLevel + 1))),
-    new RegExp(`supports feature levels up to ${newestLevel}: upgrade all servers`),
+const levelOf = ({ core }: ManualCore): number => Math.max(core.inspect().levels().inLog, lowestLevel)
+
+for (const level of ['auto', 'needed', 'newest'] as const)
+  test(`with --level ${level}, a new cluster begins at the lowest feature level and reaches the newest after a minute`, (t) => {
+    const root = aRoot({ limits: { level } })
+    pass(root, 55_000)
+    t.is(levelOf(root), lowestLevel)
+    pass(root, 10_000)
+    t.is(levelOf(root), newestLevel)
+  })
+
+test('with --level keep, a cluster stays at the lowest feature level until an operator raises it', (t) => {
+  const root = aRoot({ limits: { level: 'keep' } })
+  pass(root, 120_000)
+  t.is(levelOf(root), lowestLevel)
+  t.is(raise(root, newestLevel), 'done')
+  t.is(levelOf(root), newestLevel)
+})
+
+test('a root logs the lowest feature level before the entries that an earlier release left in its queue', (t) => {
+  const waiting = EntryRun.of({ kind: 'activity', body: bytes('{}\n'), publisher: asPublisherId('p'), n: 1 })
+  const root = new ManualCore({ limits: { level: 'keep' }, restored: { ...nothingStored, queue: [waiting] } })
+  root.turn({ type: 'start' })
+  pass(root, 5_000)
+  t.deepEqual(
+    [1, 2, 3].map((index) => root.core.inspect().entryAt(index)?.kind),
+    ['marker', 'level', 'activity'],
   )
+})
+
+test('the feature level rises only a minute after the last older server has gone', (t) => {
+  const root = aRoot()
+  joins(root, asLinkId(4), 'old', old)
+  pass(root, 120_000)
+  t.is(root.core.status().levels?.log, lowestLevel)
+  root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
+  pass(root, 55_000)
+  t.is(levelOf(root), lowestLevel)
+  pass(root, 10_000)
+  t.is(levelOf(root), newestLevel)
+})
+
+test('a request for a feature level that the cluster has reached succeeds and logs nothing', (t) => {
+  const root = aRoot()
+  t.is(raise(root, newestLevel), 'done')
+  const { lastIndex } = root.core.inspect()
+  for (const level of [newestLevel, lowestLevel, 1]) t.is(raise(root, level), 'done')
+  t.deepEqual([levelOf(root), root.core.inspect().lastIndex], [newestLevel, lastIndex])
+  t.regex(raise(root, newestLevel + 1)!, new RegExp(`up to ${newestLevel}: upgrade all servers`))
 })
 
 test('raising the feature level fails while an older server is attached, and the error names that server', (t) => {
   const root = aRoot()
-  joins(root, asLinkId(4), 'old')
-  t.deepEqual(answersIn(raise(root, 2)), [
-    answered(
-      'a log at level 2 cannot go to old, which speaks level 1 only: install a newer version of JWP there',
-    ),
-  ])
-  t.is(root.core.status().levels?.log, 1)
+  joins(root, asLinkId(4), 'old', old)
+  t.is(raise(root, newestLevel), tooOld('old'))
+  t.is(root.core.status().levels?.log, lowestLevel)
   root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
-  t.is(answersIn(raise(root, 2)).length, 1)
-  t.is(root.core.status().levels?.log, 2)
-})
-
-/** The answer to a ban; with external authentication any name can be banned. */
-function ban(server: ManualCore): string | undefined {
-  const change = { does: 'ban', username: 'ann', by: 'operator' } as const
-  const effects = [...server.turn({ type: 'change-account', request: 1, change })]
-  for (let k = 0; k < 200; k++) {
-    server.pass(50)
-    effects.push(...server.turn({ type: 'tick' }))
-    if (server.changes.length > 0) effects.push(...server.stored())
-  }
-  const [answer] = answersIn(effects)
-  return answer?.type === 'answer-operator' ? (answer.info ?? 'done') : undefined
-}
-
-function started(settings: CoreSettings = {}): ManualCore {
-  const server = new ManualCore({ outsideAccounts: true, ...settings })
-  server.turn({ type: 'start' })
-  return server
-}
-
-const needsOperator = /this needs level 2: upgrade all servers, then run "jwp level 2"/
-
-test('a new cluster raises its feature level automatically when a feature first needs it, also after a restart', (t) => {
-  const first = started()
-  first.flushLazyWrites()
-  const second = started({ restored: first.onDisk, incarnation: '2' })
-  t.is(second.core.status().levels?.log, 1)
-  t.is(ban(second), 'done')
-  t.is(second.core.status().levels?.log, 2)
-})
-
-test('a server of an older release prevents automatic feature level raises even after it has left and the root has restarted', (t) => {
-  const root = started()
-  joins(root, asLinkId(4), 'old')
-  root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
-  t.regex(ban(root)!, needsOperator)
-  t.regex(ban(started({ restored: root.onDisk, incarnation: '2' }))!, needsOperator)
-  t.is(root.core.status().levels?.log, 1)
-})
-
-test("a root remembers an older server's feature level even if it only learnt of it from another server", (t) => {
-  const root = started()
-  joins(root, asLinkId(4), 'upgraded', { speaks: 2, levels: { log: 1, speaks: 2, oldest: 1 } })
-  root.turn({ type: 'link-closed', link: asLinkId(4), info: 'gone' })
-  t.regex(ban(root)!, needsOperator)
-  t.is(root.core.status().levels?.oldest, 1)
-})
-
-test('stored state from an older release prevents automatic feature level raises', (t) => {
-  t.regex(ban(started({ restored: nothingStored }))!, needsOperator)
-})
-
-test('a cluster upgraded from software with feature level 3 raises its feature level only as far as a feature needs', (t) => {
-  const root = started({ restored: { ...nothingStored, oldestLevel: 3 } })
-  t.is(ban(root), 'done')
-  t.like(root.core.status().levels, { log: 2, speaks: newestLevel, oldest: 3 })
-})
-
-test('a server that is looking for a parent does not raise the feature level automatically', (t) => {
-  t.regex(ban(started({ remote: address('parent') }))!, /not connected to its cluster/)
+  t.is(raise(root, newestLevel), 'done')
+  t.is(levelOf(root), newestLevel)
 })
 
 test('a server that is looking for a parent refuses to raise the feature level, because it does not know the other servers', (t) => {
-  const orphan = new ManualCore({ disk: undefined, remote: address('parent') })
-  orphan.turn({ type: 'start' })
-  const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
-  t.regex(JSON.stringify(answers), /is disconnected from its cluster.*nothing was changed/)
+  const orphan = aRoot({ remote: address('parent') })
+  t.regex(raise(orphan, newestLevel)!, /is disconnected from its cluster.*nothing was changed/)
 })
 
 test('a server never adopts a feature level that it does not support', (t) => {
   const root = aRoot()
   const link = asLinkId(4)
   const speaks = newestLevel + 1
-  joins(root, link, 'newer', { speaks, levels: { log: 1, speaks } })
+  joins(root, link, 'newer', { speaks, levels: { log: lowestLevel, speaks } })
   const levels = { log: speaks, speaks }
   const message = { type: 'REPORT', applied: 0, size: 1, members: [], levels } as const
   root.turn({ type: 'link-message', link, message })
@@ -148,16 +133,15 @@ test('a server never adopts a feature level that it does not support', (t) => {
 
 test('a cluster with a raised feature level refuses older servers, and reports no common version to an older root', (t) => {
   const root = aRoot()
-  raise(root, 2)
-  const info =
-    'a log at level 2 cannot go to late, which speaks level 1 only: install a newer version of JWP there'
+  raise(root, newestLevel)
+  const info = tooOld('late')
   const refusals = (more: object): unknown[] =>
     joins(root, asLinkId(10), 'late', more).flatMap((effect) =>
       effect.type === 'send' ? [effect.message] : [],
     )
-  t.deepEqual(refusals({ dry: true }), [{ type: 'AUTHENTICATION_FAIL', info }])
-  t.deepEqual(refusals({ root: true }), [{ type: 'AUTHENTICATION_FAIL', info, versions: [3, 3] }])
-  t.like(refusals({ speaks: 2, levels: { log: 1, speaks: 2 } })[0], { type: 'AUTHENTICATION_SUCCESS' })
+  t.deepEqual(refusals({ ...old, dry: true }), [{ type: 'AUTHENTICATION_FAIL', info }])
+  t.deepEqual(refusals({ ...old, root: true }), [{ type: 'AUTHENTICATION_FAIL', info, versions: [3, 3] }])
+  t.like(refusals({})[0], { type: 'AUTHENTICATION_SUCCESS' })
 })
 
 test('a child is disconnected before it would receive an entry that it cannot read', (t) => {
@@ -170,22 +154,26 @@ test('a child is disconnected before it would receive an entry that it cannot re
     platform,
     attachment: { leaveParent: () => t.fail() },
   })
-  const old = components.openLink('old', 'child')
+  const older = components.openLink('old', 'child')
   const other = components.addChild('new')
-  children.add({ link: old, ...ancestor('old'), speaks: 1 }, 1)
+  children.add({ link: older, ...ancestor('old'), speaks: lowestLevel }, 1, old.levels)
   const run = (kind: EntryKind): LogRun =>
     LogRun.of({
-      ...{ kind, body: bytes('{"level":2}'), publisher: asPublisherId('p'), n: 1 },
-      ...{ epoch: term(1), timestamp: 1 },
+      kind,
+      body: bytes(`{"level":${newestLevel}}`),
+      publisher: asPublisherId('p'),
+      n: 1,
+      epoch: term(1),
+      timestamp: 1,
     })
-  t.true(guard.childCanRead(old, [run('activity')]))
+  t.true(guard.childCanRead(older, [run('activity')]))
   t.true(guard.childCanRead(other, [run('level')]))
   outbox.take()
-  t.false(guard.childCanRead(old, [run('activity'), run('level')]))
-  t.is(children.get(old), undefined)
-  t.is(clusterLevel.now, 2, 'it is not taken again')
+  t.false(guard.childCanRead(older, [run('activity'), run('level')]))
+  t.is(children.get(older), undefined)
+  t.is(clusterLevel.now, newestLevel, 'it is not taken again')
   const [said, closed] = outbox.take()
-  t.like(said, { type: 'send', link: old, message: { type: 'AUTHENTICATION_FAIL', versions: [3, 3] } })
-  t.like(closed, { type: 'close', link: old })
+  t.like(said, { type: 'send', link: older, message: { type: 'AUTHENTICATION_FAIL', versions: [3, 3] } })
+  t.like(closed, { type: 'close', link: older })
   t.true(guard.childCanRead(other, [run('level')]))
 })

@@ -15,6 +15,8 @@ class Guarded {
   #next = 100
 
   constructor() {
+    // The limits refill with time, which a test passes explicitly.
+    this.server.msPerInput = 0
     this.server.turn({ type: 'start' })
     this.register('ann')
   }
@@ -23,7 +25,7 @@ class Guarded {
     const client = this.connect(host)
     const [job] = this.#jobs(this.send(client, { command: 'REGISTER', username, secret: 'right' }))
     this.server.turn({ type: 'secret-hashed', job: job!, salt: '00', verifier: '11' })
-    this.#logged()
+    this.logged()
     this.server.turn({ type: 'client-closed', client })
   }
 
@@ -57,13 +59,12 @@ class Guarded {
     const job = this.begin(remoteHost, username, secret)
     if (job === undefined) return this.answer
     this.server.turn({ type: 'secret-checked', job, ok })
-    if (!ok) return this.answer
-    return this.#logged()
+    return this.logged()
   }
 
   /** Completes the pending clock request and disk write, and returns the text of the last reply. */
-  #logged(): string {
-    this.server.grant()
+  logged(): string {
+    if (this.server.effects.some(({ type }) => type === 'ask-clock')) this.server.grant()
     const { answer } = this
     this.server.stored()
     return this.answer === '' ? answer : this.answer
@@ -192,8 +193,7 @@ test('a password that has just been checked passes the queue, but only once unti
   guarded.server.turn({ type: 'change-account', request: 1, change: { does: 'add', by: '', ...bob } })
   const { job } = guarded.server.effects.find((effect) => effect.type === 'hash-secret')!
   guarded.server.turn({ type: 'secret-hashed', job, salt: '22', verifier: '33' })
-  guarded.server.grant()
-  guarded.server.stored()
+  guarded.logged()
   const started = Array.from({ length: 40 }, () => guarded.begin(trustedHost, 'bob'))
   t.is(started.filter((each) => each !== undefined).length, 8)
   t.not(guarded.begin(trustedHost), undefined)

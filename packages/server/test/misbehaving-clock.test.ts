@@ -15,7 +15,7 @@ function askedBy(server: ManualCore): Asked | undefined {
   return server.effects.find((effect) => effect.type === 'ask-clock')
 }
 
-/** A root that has just asked for the timestamps of three messages; one is in the log already. */
+/** A root that has just asked for the timestamps of three messages; its level and one message are in the log already. */
 function askingRoot(): { server: ManualCore; asked: Asked } {
   const server = new ManualCore()
   server.turn({ type: 'start' })
@@ -49,7 +49,7 @@ for (const [what, wrong] of [
     t.deepEqual(reports, ['clock-lost'])
     t.is(server.core.inspect().pendingCount, 0)
     const timestamps = timestampsOf(server)
-    t.is(timestamps.length, 5)
+    t.is(timestamps.length, 6)
     for (let k = 1; k < timestamps.length; k++) t.true(timestamps[k]! > timestamps[k - 1]!)
     t.is(askedBy(server), undefined, 'it is not asked again at once')
   })
@@ -68,7 +68,7 @@ test('the root returns to the clock once its grants are valid again', (t) => {
   server.pass(reserveMs)
   server.send(message(5))
   server.grant(server.now + 60_000)
-  t.is(server.core.inspect().lastIndex, 6)
+  t.is(server.core.inspect().lastIndex, 7)
 })
 
 test('a grant for an earlier clock request is ignored', (t) => {

@@ -10,6 +10,7 @@ import { SendWindow } from '#dist/core/protocols/mqtt/send-window.js'
 import { Sending } from '#dist/core/protocols/mqtt/sending.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
+import { loggedAt } from './support/logged-at.js'
 
 const epoch = asEpoch('1.a')
 
@@ -24,7 +25,7 @@ function projection(level = 7) {
       options: {},
       log: { lastOf: (_epoch, within) => within },
       time: { nowMs: 0 },
-      clusterLevel: { inLog: level },
+      clusterLevel: loggedAt(level),
       onConnected: () => undefined,
     }),
   )
@@ -102,7 +103,7 @@ test('a QoS 1 resend cancels the original and an earlier resend, in either order
   t.deepEqual([receiveOnce(3, 8, true), receiveOnce(2, 8, true), receiveOnce(1, 8)], [true, false, false])
 })
 
-test('below feature level 7, a QoS 1 resend cancels one late copy, as it does at older servers', (t) => {
+test('a QoS 1 resend that was logged below feature level 7 cancels one late copy, as it did then', (t) => {
   const { connect, receiveOnce } = projection(6)
   for (const stamp of [1, 2, 3]) connect(stamp)
   t.deepEqual([receiveOnce(3, 7, true), receiveOnce(2, 7, true), receiveOnce(1, 7)], [true, false, true])
@@ -143,8 +144,6 @@ function sender(
       window: new SendWindow({ nowMs: 0 }, receiveMaximum, 1_024),
       maximumPacketSize: Infinity,
       isPersistent: true,
-      mayOmitAcknowledged: () => false,
-      maySendCopies: () => false,
       send: (packet, { n }) => sent.push({ ...packet, waits: n > 0 } as (typeof sent)[number]),
       logProgress: () => ({ n: 1 }),
       isWithdrawn: () => false,
@@ -198,18 +197,4 @@ test("a session's saved progress never passes an unacknowledged message, and Rec
   t.deepEqual(sending.progress(13, true).acknowledged, [12])
   sending.acknowledged({ type: 'puback', id: 1 })
   t.is(sending.progress(13, false).mark, 12)
-})
-
-test('below feature level 6, QoS 1 delivery continues past an unacknowledged message, and completed QoS 2 deliveries are still logged', (t) => {
-  const { sending, deliver } = sender()
-  deliver(1, 1)
-  const { id } = deliver(2, 2)[0]!
-  for (const type of ['pubrec', 'pubcomp'] as const) sending.acknowledged({ type, id })
-  for (let index = 3; index <= 5_000; index++) {
-    sending.reached(index)
-    sending.acknowledged({ type: 'puback', id: deliver(1, index).at(-1)!.id })
-  }
-  sending.compact(5_000)
-  t.deepEqual([sending.queued, sending.inFlight, sending.settledUpTo], [0, 1, 0])
-  t.like(sending.progress(5_000, false), { mark: 0, acknowledged: [2] })
 })

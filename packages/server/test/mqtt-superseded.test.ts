@@ -102,7 +102,7 @@ test('a lost connection closes instead of rejoining if a newer one has come and 
     if (hasNewer) superseded.connected('key', 9)
     const needs = {
       ...{ persistent: { sessions: new Map(), superseded }, time: { nowMs: 0 } },
-      ...{ sessionOperations: { committed: 0, add: () => ({ n: 1 }) }, levelGate: { open: () => undefined } },
+      sessionOperations: { committed: 0, add: () => ({ n: 1 }) },
     }
     const ownership = new SessionOwnership(partial(needs), partial({}), partial({ key: 'key', stamp: 7 }))
     ownership.isLost = true

@@ -15,6 +15,7 @@ import {
 import type { ServerEffect } from '@jwp/server/core'
 import { ManualCore, type CoreSettings } from './support/manual-core.js'
 import { address } from './support/make-core.js'
+import { newestLevels } from './support/authenticate.js'
 
 const link = asLinkId(2)
 const epoch = asEpoch('1.parent#1')
@@ -117,6 +118,8 @@ class Joined extends OfferTarget {
     this.fromParent({ type: 'REFUSE', why: 'rooted' })
     this.fromParent({
       type: 'AUTHENTICATION_SUCCESS',
+      speaks: newestLevels.speaks,
+      levels: newestLevels,
       id,
       path: [{ id, address: remote }],
       succession: [],

@@ -1,7 +1,7 @@
-/** The ranking of unrelated logs when wall clocks are wrong, or one side is of an older release. */
-import { asEpoch, asServerId, type ServerMessageOf } from '@jwp/protocol'
+/** The ranking of unrelated logs when wall clocks are wrong. */
+import { asEpoch, asServerId } from '@jwp/protocol'
 import test from 'ava'
-import { originOf, Origins } from '#dist/core/replication/merging/origins.js'
+import { Origins } from '#dist/core/replication/merging/origins.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
 import { partial } from './support/partial.js'
 
@@ -55,13 +55,4 @@ test('when unrelated clusters meet, the older log wins even if its server has on
   younger.origins.becameRoot()
   time.nowMs = 60_000
   t.deepEqual(ranks(server('restarted', 'emptied', time), younger), ['we', 'they'])
-})
-
-test("a joining server of an older release, which sends no log age, is ranked by its log's first term", (t) => {
-  const lineage = [
-    [asEpoch('1.emptied#1'), 5],
-    [asEpoch('2.b#1'), 9],
-  ]
-  const origin = originOf({ lineage, size: 1 } as unknown as ServerMessageOf<'AUTHENTICATE'>)
-  t.is(server('new', 'new', { nowMs: 0 }).origins.senior({ id: asServerId('b#1'), origin }), 'they')
 })

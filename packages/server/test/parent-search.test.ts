@@ -17,6 +17,7 @@ import {
   type FixtureOptions,
 } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
+import { newestLevels } from './support/authenticate.js'
 
 /** How a fake server responds to a poll. */
 type Reply =
@@ -70,12 +71,11 @@ class Fixture extends ComponentFixture {
       requestBuilder: new JoinRequestBuilder(
         partial({
           options: {},
+          supportedLevels: this.supportedLevels,
           forks: { requestFields: () => ({ length: this.log.last }) },
           ...{ self: this.self, log: this.log, children: this.children, role: this.role },
-          supportedLevels: this.supportedLevels,
         }),
       ),
-      supportedLevels: this.supportedLevels,
       founding: {
         found: (how) => {
           this.founded.push(how)
@@ -173,7 +173,15 @@ class Fixture extends ComponentFixture {
 }
 
 const success: ServerMessageOf<'AUTHENTICATION_SUCCESS'> = {
-  ...{ type: 'AUTHENTICATION_SUCCESS', id: idOf('parent'), path: [], succession: [], rootLineage: [] },
+  ...{
+    type: 'AUTHENTICATION_SUCCESS',
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
+    id: idOf('parent'),
+    path: [],
+    succession: [],
+    rootLineage: [],
+  },
   ...{ epochNumber: 1, everywhere: 0, contacts: [], clock, you: address('me') },
 }
 

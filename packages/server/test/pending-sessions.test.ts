@@ -7,11 +7,12 @@ import { PendingSessions } from '#dist/core/broker/history/eviction/pending-sess
 import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
+import { loggedAt } from './support/logged-at.js'
 
 const epoch = asEpoch('1.a')
 
 function fixture() {
-  const needs = { platform, time: { nowMs: 0 }, clusterLevel: { inLog: 7 }, onConnected: () => undefined }
+  const needs = { platform, time: { nowMs: 0 }, clusterLevel: loggedAt(), onConnected: () => undefined }
   const table = new PersistentSessions(
     partial({ ...needs, options: {}, log: { lastOf: (_epoch, within) => within } }),
   )

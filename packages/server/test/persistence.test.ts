@@ -7,6 +7,7 @@ import { asServerName, countOf, LogRun, pendingIn, type ServerMessage } from '@j
 import { applyChange, nothingStored, type ServerEffect } from '@jwp/server/core'
 import { ann, ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
+import { newestLevels } from './support/authenticate.js'
 
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
 const clientCommands = (effects: readonly ServerEffect[]): string[] =>
@@ -21,7 +22,7 @@ test('a lone root acknowledges and delivers a message only after it is on disk',
   server.logIn()
   server.send(message(1))
   const afterGrant = server.grant()
-  t.is(server.core.inspect().lastIndex, 2)
+  t.is(server.core.inspect().lastIndex, 3)
   t.deepEqual(clientCommands(afterGrant), [])
   t.is(server.core.inspect().commit, 1)
   const afterStored = server.stored()
@@ -61,7 +62,7 @@ test("replaying a core's disk writes reproduces its log, outbound queue and clie
     pendingIn(end.queue).map(({ n }) => n),
     [6, 7],
   )
-  t.is(countOf(end.runs), 6)
+  t.is(countOf(end.runs), 7)
   t.deepEqual(
     end.cursors.map(([, index]) => index),
     [4],
@@ -80,7 +81,7 @@ test('an entry that gets its log index before the next disk write is never writt
     server.changes
       .slice(length)
       .map((change) => [change.queued, change.unqueued, countOf(change.append!.runs)]),
-    [[undefined, undefined, 1]],
+    [[undefined, undefined, 2]],
   )
 })
 
@@ -96,9 +97,11 @@ test('queued entries are ordered exactly once after a restart', (t) => {
   t.is(again.core.inspect().role, 'root')
   t.is(again.core.inspect().pendingCount, 0)
   const { entryAt, lastIndex } = again.core.inspect()
-  const numbers = Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)!.n)
-  // The zeros are the markers of the two terms.
-  t.deepEqual(numbers, [0, 0, 1, 2])
+  const entries = Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)!)
+  t.deepEqual(
+    entries.filter(({ kind }) => kind !== 'level').map(({ kind, n }) => `${kind} ${n}`),
+    ['marker 0', 'marker 0', 'activity 1', 'activity 2'],
+  )
 })
 
 test('a server with a stored log looks for its cluster before founding a new one', (t) => {
@@ -141,6 +144,8 @@ function attachedChild() {
   const id = root.core.status().id
   hear({
     type: 'AUTHENTICATION_SUCCESS',
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
     id,
     path: [{ id, address: address('parent') }],
     succession: [],

@@ -3,7 +3,7 @@ import test from 'ava'
 import { asLinkId, asServerId, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
 import { equalInConstantTime } from '#dist/core/base/equal-in-constant-time.js'
-import { authenticate } from './support/authenticate.js'
+import { authenticate, newestLevels } from './support/authenticate.js'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
@@ -16,6 +16,7 @@ const firstMessages: Readonly<Record<string, ServerMessage>> = {
   AUTHENTICATE: authenticate(intruder, { secret, length: 1_000, size: 50, root: true }),
   PROBE: {
     type: 'PROBE',
+    levels: newestLevels,
     secret,
     id: asServerId('stranger#1'),
     size: 50,
@@ -24,7 +25,14 @@ const firstMessages: Readonly<Record<string, ServerMessage>> = {
     address: intruder,
   },
   STATUS: { type: 'STATUS', secret },
-  'a report': { type: 'REPORT', applied: 5, size: 9, members: [intruder], strangers: [intruder] },
+  'a report': {
+    type: 'REPORT',
+    levels: newestLevels,
+    applied: 5,
+    size: 9,
+    members: [intruder],
+    strangers: [intruder],
+  },
   'a path to the root': {
     type: 'PATH',
     path: [{ id: asServerId('stranger#1'), address: intruder }],

@@ -4,6 +4,7 @@ import { asLinkId, asServerId, type Address, type LinkId, type ServerMessage } f
 import { defaultTiming, type ServerEffect } from '@jwp/server/core'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
+import { newestLevels } from './support/authenticate.js'
 
 const named = address('named')
 const old = [address('old-one'), address('old-two')]
@@ -67,6 +68,7 @@ test('a restarted root dials its former cluster when that cluster probes it', (t
   server.turn({ type: 'start' })
   const probe: ServerMessage = {
     type: 'PROBE',
+    levels: newestLevels,
     secret: 'me',
     id: asServerId('old-one#1'),
     address: old[0]!,

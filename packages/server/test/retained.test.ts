@@ -18,10 +18,11 @@ import { RetainedMerge } from '#dist/core/broker/retention/retained-merge.js'
 import { Retained } from '#dist/core/broker/retention/retained.js'
 import { bytes, text } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
+import { loggedAt } from './support/logged-at.js'
 
 const platform = { decodeUtf8: text, encodeUtf8: bytes }
 
-const newClears = (): RetainedClears => new RetainedClears({ clusterLevel: { inLog: 3 } })
+const newClears = (): RetainedClears => new RetainedClears({ clusterLevel: loggedAt(3) })
 
 const newTable = (purges = new Purges({ platform }), clears = newClears()): Retained =>
   new Retained({
@@ -30,7 +31,7 @@ const newTable = (purges = new Purges({ platform }), clears = newClears()): Reta
     platform,
     purges,
     clears,
-    clusterLevel: { inLog: 3 },
+    clusterLevel: loggedAt(3),
     memberRows: { count: () => undefined },
   })
 
@@ -185,7 +186,6 @@ function republishedBy(junior: Retained): LogEntry[] {
     partial({
       platform,
       ownEntries: { publish },
-      levelGate: { needsOperator: () => false, open: () => undefined },
       mergeScreen: { forbids: () => false },
     }),
   ).keep(junior)

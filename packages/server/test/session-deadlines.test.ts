@@ -7,6 +7,7 @@ import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-s
 import { SessionDeadlines } from '#dist/core/broker/mqtt-sessions/session-deadlines.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
+import { loggedAt } from './support/logged-at.js'
 
 /**
  * Runs the root's session timers after a server with `connected` MQTT connections has been declared gone.
@@ -15,7 +16,7 @@ import { partial } from './support/partial.js'
 function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [number, string[]][] {
   const time = { nowMs: 0 }
   const persistent = new PersistentSessions(
-    partial({ platform, time, options: {}, clusterLevel: { inLog: 7 }, onConnected: () => undefined }),
+    partial({ platform, time, options: {}, clusterLevel: loggedAt(), onConnected: () => undefined }),
   )
   const log = (kind: 'session' | 'gone', value: object, n: number): void => {
     const body = platform.encodeUtf8(JSON.stringify(value))

@@ -9,7 +9,7 @@ const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, acti
 
 /** A lone root whose client has published once. */
 function rootWithSession(): ManualCore {
-  const server = new ManualCore({ limits: { sessionLifetimeMs } })
+  const server = new ManualCore({ limits: { sessionLifetimeMs, level: 'keep' } })
   server.turn({ type: 'start' })
   server.logIn()
   server.send(message(1))
@@ -64,7 +64,8 @@ test('a disconnected session is forgotten after its lifetime', (t) => {
     runFor(server, sessionLifetimeMs / 6)
     publishAsOtherClient(server, id)
   }
-  t.is(server.core.status().publishers, 2)
+  // The two clients, and the publisher of the feature level.
+  t.is(server.core.status().publishers, 3)
   runFor(server, sessionLifetimeMs / 3)
   publishAsOtherClient(server, 6)
   runFor(server, 10_000)
@@ -81,7 +82,15 @@ test('a session that is connected and silent is kept', (t) => {
   }
   const kinds = kindsIn(server)
   t.true(kinds.includes('keep'))
-  t.false(kinds.includes('expire'))
+  const { entryAt } = server.core.inspect()
+  const expired = kinds.flatMap((kind, k) =>
+    kind === 'expire' ? (JSON.parse(Buffer.from(entryAt(k + 1)!.body).toString()) as [string][]) : [],
+  )
+  t.deepEqual(
+    expired.filter(([publisher]) => !publisher.startsWith('me#1/')),
+    [],
+    'only the publishers of feature levels expire',
+  )
   server.send(message(2))
   server.grant()
   t.is(server.core.inspect().entryAt(server.core.inspect().lastIndex)!.n, 2)

@@ -34,10 +34,7 @@ test('retention settings are compared using their reloaded values', async (t) =>
   t.is(mismatches({ retentionMs: 60_000, retentionBytes: 1_048_576 }, {}), 2)
 })
 
-test('the settings comparison reports a server that is too old to send its settings, and ignores options that only one side knows', (t) => {
+test('the settings comparison ignores options that only one side knows', (t) => {
   const own = sharedSettings(serverOptions, { access: 'closed' })
-  t.like(settingMismatches('b', own, undefined), [
-    { info: 'b runs an older release: its options cannot be compared' },
-  ])
   t.deepEqual(settingMismatches('b', own, [{ flag: '--later', value: 'on' }]), [])
 })

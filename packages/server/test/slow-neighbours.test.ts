@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asClientId, asLinkId, asSessionToken, countOf, type ServerMessage } from '@jwp/protocol'
 import type { ServerEffect, ServerInput } from '@jwp/server/core'
-import { authenticate } from './support/authenticate.js'
+import { authenticate, newestLevels } from './support/authenticate.js'
 import { address, makeCore } from './support/make-core.js'
 
 const ann = asClientId(1)
@@ -92,7 +92,13 @@ class Root {
   }
 }
 
-const report = (applied: number): ServerMessage => ({ type: 'REPORT', applied, size: 1, members: [] })
+const report = (applied: number): ServerMessage => ({
+  type: 'REPORT',
+  levels: newestLevels,
+  applied,
+  size: 1,
+  members: [],
+})
 
 test('a lagging server pauses publishers until it has caught up', (t) => {
   const root = new Root()

@@ -17,6 +17,7 @@ import {
 import { nothingStored, type StoredState } from '@jwp/server/core'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
+import { newestLevels } from './support/authenticate.js'
 
 const parent = address('p')
 const parentId = asServerId('p#1')
@@ -60,6 +61,8 @@ function backFromSleep(
   tell({ type: 'REFUSE', why: 'rooted' })
   tell({
     type: 'AUTHENTICATION_SUCCESS',
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
     id: parentId,
     path: [{ id: parentId, address: parent }],
     succession: [],

@@ -10,6 +10,7 @@ import { RetainedClears } from '#dist/core/broker/retention/retained-clears.js'
 import { Retained } from '#dist/core/broker/retention/retained.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
+import { loggedAt } from './support/logged-at.js'
 
 const entryAt = (index: number, body: unknown) => ({
   ...{ publisher: asPublisherId(`s${index % 2}`), n: index, epoch: asEpoch('1.a'), timestamp: index },
@@ -37,7 +38,7 @@ function sessionsWith(keys: string[]) {
       options: {},
       log: { lastOf: (_epoch, within) => within },
       time: { nowMs: 0 },
-      clusterLevel: { inLog: 7 },
+      clusterLevel: loggedAt(),
       onConnected: () => undefined,
     }),
   )
@@ -95,8 +96,8 @@ function retainedWith(keys: string[]) {
     persistent: { voids: new Set() },
     platform,
     purges: new Purges({ platform }),
-    clears: new RetainedClears({ clusterLevel: { inLog: 7 } }),
-    clusterLevel: { inLog: 7 },
+    clears: new RetainedClears({ clusterLevel: loggedAt() }),
+    clusterLevel: loggedAt(),
     memberRows: { count: ({ topic, n }, sign) => members[sign === 1 ? 'add' : 'delete'](`${topic} ${n}`) },
   })
   for (const [k, key] of keys.entries()) {

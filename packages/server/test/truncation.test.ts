@@ -12,6 +12,7 @@ import {
   term,
 } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
+import { newestLevels } from './support/authenticate.js'
 
 class Fixture extends ComponentFixture {
   readonly commit = { applied: 0 }
@@ -110,6 +111,8 @@ test("attaching to a new parent truncates the log to its common prefix with the 
       clock: { host: 'c', port: 3 },
       you: fixture.self.address,
     },
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
   }
   fixture.truncation.parentFound({ link, answer, common: 2 })
   t.is(fixture.log.last, 2)

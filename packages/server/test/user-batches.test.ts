@@ -67,15 +67,6 @@ test('a user who replaces a random password gets scrypt', async (t) => {
   t.is(await slowHashes(server), 1)
 })
 
-test('while the feature level is kept, random passwords get scrypt', async (t) => {
-  const server = await serve(t, { ...options, level: 'keep' })
-  t.like((await batch(server, 'check', [])).body, { hasFastHash: false })
-  t.regex(String((await batch(server, 'add', fleet(33))).body['error']), /at most 32 passwords/)
-  t.is((await batch(server, 'add', fleet(2))).code, 200)
-  t.is(await slowHashes(server), 2)
-  t.is(server.status().levels?.log ?? 1, 1)
-})
-
 test('a check tells free names from existing accounts, and a batch with one bad user adds none', async (t) => {
   const server = await serve(t, options)
   const [random, chosen, free] = fleet(3)

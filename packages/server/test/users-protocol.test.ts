@@ -185,7 +185,4 @@ test('malformed requests, unauthorised callers and older clusters get an error a
     t.regex(String(answer.body['error']), says)
   }
   await logIn(t, root, 'horse')
-  const old = await serve(t, { operatorToken, level: 'keep' })
-  await register(t, old, 'horse')
-  t.regex(String((await change(old, 'ban')).body['error']), /jwp level 2/)
 })

@@ -12,10 +12,10 @@ import type { ServerEffect, ServerInput } from '@jwp/server/core'
 import test from 'ava'
 import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
+import { newestLevels } from './support/authenticate.js'
 
 const parent: Address = { name: asServerName('p:1'), host: 'p', port: 1, secret: 'p' }
-const mismatchError =
-  /no protocol version in common: this server speaks versions 2 to 3, that one versions 4 to 5/
+const mismatchError = /no protocol version in common: this server speaks version 3, that one versions 4 to 5/
 
 const dialled = (effects: readonly ServerEffect[]): LinkId[] =>
   effects.flatMap((effect) => (effect.type === 'dial' ? [effect.link] : []))
@@ -57,7 +57,7 @@ test('a version mismatch is reported only to a server that has the right secret'
       link: asLinkId(2),
       message: {
         type: 'AUTHENTICATION_FAIL',
-        info: 'no protocol version in common: this server speaks versions 2 to 3, you the unversioned protocol of JWP release fe26327; there is no rolling upgrade from that release: stop all servers and clocks, upgrade them, then start them again',
+        info: 'no protocol version in common: this server speaks version 3, you the unversioned protocol of JWP release fe26327; there is no rolling upgrade from that release: stop all servers and clocks, upgrade them, then start them again',
         versions: serverProtocolVersions,
       },
     },
@@ -104,6 +104,8 @@ test('a server backs off if it keeps losing its parent immediately after attachi
       received(link, { type: 'REFUSE', why: 'rooted' }),
       received(link, {
         type: 'AUTHENTICATION_SUCCESS',
+        speaks: newestLevels.speaks,
+        levels: newestLevels,
         id: parentId,
         path: [{ id: parentId, address: parent }],
         succession: [],

@@ -10,11 +10,11 @@ import { print, printJson } from '../shared/terminal/print.js'
 export default operatorCommand({
   summary: "Show or raise the cluster's feature level.",
   description:
-    'Servers of two versions can share a cluster. New features become available when the feature level is raised. Raise it once\nall servers are upgraded and you will not roll back: older servers are rejected from then on. Without a number, prints the\ncurrent level, the version of each server, and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    'Servers of two versions can share a cluster. New features become available when the feature level rises, and older\nservers are rejected from then on. It rises by itself a minute after all servers are upgraded, unless they run with\n--level keep. With a number, raises it to at least that level now. Without a number, prints the current level, the version of each server, and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'level [<number>] [-rh <host>] [-rp <port>] [flags]',
   examples: {
     'Show the level and any outdated servers': 'jwp level',
-    'Finish an upgrade from an earlier level': `jwp level ${newestLevel}`,
+    'Finish an upgrade under --level keep': `jwp level ${newestLevel}`,
   },
   args: { level: argument({ description: 'The feature level to raise the cluster to' }) },
   options: {
@@ -32,7 +32,7 @@ export default operatorCommand({
     }
     const answer = await raiseLevel(server, levelFrom(level), operatorName(as))
     if (json) printJson(answer)
-    else print(`done: feature level ${level} applies after log index ${answer.index}`)
+    else print(`done: the cluster is at feature level ${answer.level ?? level}`)
   },
 })
 

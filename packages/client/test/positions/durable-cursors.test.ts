@@ -1,7 +1,7 @@
 /** Each durable subscription of a device has its own cursor. */
 import test from 'ava'
 import type { Connection, Subscription } from '@jwp/client'
-import { until } from '@jwp/transport'
+import { eventually, until } from '@jwp/transport'
 import { deviceWith, range, take } from '../support/device.js'
 import { addressOf, start } from '../support/real-tree.js'
 
@@ -115,25 +115,20 @@ test('overlapping filters each get a message once', async (t) => {
   t.deepEqual([await take(narrow, 1), await take(wide, 3)], [[2], [0, 1, 2]])
 })
 
-test('below feature level 3, durable subscriptions neither stall nor lose messages, and the level is not raised', async (t) => {
-  const { run, publish, server } = await deviceWith(t, ['a', 'b'], { level: 'keep' })
-  await publish('b', range(0, 1_100))
-  await publish('a', [0])
-  const first = await run()
-  t.deepEqual(await take(open(first, 'a'), 1), [0])
-  await first.close()
-  t.deepEqual(await take(open(await run(), 'b'), 1_100), range(0, 1_100))
-  t.is(server.status().levels?.log, 1)
-})
-
 test("an unread durable subscription keeps its backlog beyond the log's retention while the device is online", async (t) => {
   const { run, publish, publisher, server } = await deviceWith(t, ['a', 'b'], {
     retentionMs: 1_000,
+    operatorToken: 'operator',
   })
   await publisher.send({}, { topic: 'other' })
   await publish('b', [0])
   const connection = await run({ limits: { confirmEveryMs: 1 } })
-  await until(() => server.status().levels?.log === 3, 'the cursor entry')
+  await eventually('the cursor entry is logged', async () => {
+    const headers = { authorization: 'Bearer operator' }
+    const answer = await fetch(`http://127.0.0.1:${server.port}/log`, { headers })
+    const { entries } = (await answer.json()) as { entries: { kind: string }[] }
+    return entries.some(({ kind }) => kind === 'cursor')
+  })
   await until(() => server.status().log.first > 1, 'the retention')
   await publish('b', [1])
   t.deepEqual(await take(open(connection, 'b'), 2), [0, 1])

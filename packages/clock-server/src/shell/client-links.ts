@@ -6,7 +6,6 @@ import type { AskerId } from '@jwp/clock-server/core'
 import {
   clockMessageFromWire,
   clockMessageToWire,
-  clockVersionSpoken,
   MalformedMessage,
   packClockMessage,
   speaksPackedClock,
@@ -27,8 +26,6 @@ export class ClientLinks {
   readonly #links = new Map<AskerId, Link>()
   /** Links with buffered answers. */
   readonly #unflushed = new Set<Link>()
-  /** The version of the protocol that each link speaks. */
-  readonly #versions = new WeakMap<Link, number>()
   /** Links whose last request used the compact encoding. Their timestamps are sent in that encoding too. */
   readonly #packed = new WeakSet<Link>()
   readonly #admitted = new WeakSet<Link>()
@@ -70,7 +67,7 @@ export class ClientLinks {
     link.send(
       message.type === 'GRANT' && this.#packed.has(link)
         ? packClockMessage(message)
-        : clockMessageToWire(message, this.#versions.get(link)),
+        : clockMessageToWire(message),
     )
     // Flush after the current read has been processed, so that all its answers share one frame.
     if (this.#unflushed.size === 0) process.nextTick(this.#flush)
@@ -104,10 +101,7 @@ export class ClientLinks {
       if (message.type !== 'TIME')
         throw new MalformedMessage(`unexpected message for a clock: ${message.type}`)
       if (speaksPackedClock(raw)) this.#packed.add(link)
-      else {
-        this.#packed.delete(link)
-        this.#versions.set(link, clockVersionSpoken(raw))
-      }
+      else this.#packed.delete(link)
       this.#handle({ type: 'request', asker, request: message })
       return true
     } catch (error) {

@@ -50,11 +50,9 @@ const clock = fc.oneof(
 const members = fc.array(address, { maxLength: 4 })
 const why = fc.constantFrom('cycle', 'orphan', 'busy', 'senior', 'full', 'taken', 'rooted')
 const optional = <Value>(value: Arbitrary<Value>) => fc.option(value, { nil: undefined })
-const levels = optional(
-  fc.record(
-    { log: count, speaks: count, by: fc.array(text, { maxLength: 3 }) },
-    { requiredKeys: ['log', 'speaks'] },
-  ),
+const levels = fc.record(
+  { log: count, speaks: count, by: fc.array(text, { maxLength: 3 }) },
+  { requiredKeys: ['log', 'speaks'] },
 )
 const joinFields = {
   levels,
@@ -246,7 +244,7 @@ const fields = {
     lineage,
     base: count,
     dry: flag,
-    speaks: optional(count),
+    speaks: count,
   }),
   AUTHENTICATION_FAIL: fc.record({ info: text }),
   AUTHENTICATION_SUCCESS: fc.record({
@@ -259,10 +257,16 @@ const fields = {
     everywhere: count,
     contacts: members,
     clock,
+    speaks: count,
     levels,
     you: address,
   }),
-  REFUSE: fc.record({ why, position: optional(position), redirect: optional(address), levels }),
+  REFUSE: fc.record({
+    why,
+    position: optional(position),
+    redirect: optional(address),
+    levels: optional(levels),
+  }),
   CHECK: fc.record({ ...joinFields, nonce: count }),
   CHECK_RESULT: fc.record({
     nonce: count,

@@ -23,14 +23,12 @@ export const nothingStored: StoredState = {
 /** Changes must be applied in sequence, without gaps. */
 export function applyChange(state: StoredState, change: StoreChange): StoredState {
   const { base, runs } = logAfter(state, change)
-  const oldestLevel = change.oldestLevel ?? state.oldestLevel
   const strict = change.strict ?? state.strict
   return {
     base,
     runs,
     commit: change.commit ?? state.commit,
     highestEpochNumber: change.highestEpochNumber ?? state.highestEpochNumber,
-    ...(oldestLevel === undefined ? {} : { oldestLevel }),
     ...(strict && { strict }),
     queue: queueAfter(state.queue, change),
     cursors: numbersAfter(state.cursors, change.cursors ?? []),

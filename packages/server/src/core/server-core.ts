@@ -110,7 +110,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   }
 
   /** @internal For `jwp users add --from`. */
-  get accountAdditions(): Pick<AccountAdditions, 'hasFastHash' | 'room' | 'standingOf'> {
+  get accountAdditions(): Pick<AccountAdditions, 'room' | 'standingOf'> {
     return this.#components.accountAdditions
   }
 

@@ -84,8 +84,6 @@ export interface Inspection {
   readonly admission: () => AdmissionSettings
   /** The cluster's feature level: the highest seen, and as of the applied index. */
   readonly levels: () => { readonly now: number; readonly inLog: number }
-  /** Whether account changes are refused until an operator raises the cluster's feature level. */
-  readonly isLevelTooLow: () => boolean
   /** The components with timers. */
   readonly timed: readonly Timed[]
   /** How many of the last entries the presence table holds undo steps for. */
@@ -141,7 +139,6 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
         default: { ageMs: retentionMs, messages: Infinity, bytes: Math.floor(retentionBytes / 16) },
       }
     },
-    isLevelTooLow: () => needs.levelGate.needsOperator('account'),
     accounts: () => needs.amendments.rowsAt(commit.applied),
     members: () => [...needs.sessions.all()].flatMap(({ member }) => (member === undefined ? [] : [member])),
     timed,

@@ -158,6 +158,7 @@ export class Turn {
     const { fanOut, acknowledgements, backpressure, tracing } = this.needs
     // Batch this turn's local publishes. A root sequences them; any other server forwards them to its parent.
     uplink.takePublished()
+    if (!sequencer.isIdle) this.needs.levelGate.beforeOrdering()
     // A root sequences all of this turn's entries together, so that one request to the clock covers their timestamps.
     sequencer.order()
     // Start the disk write first, since the confirmations to children (HELD) and to the parent (ACK) wait for it.

@@ -84,7 +84,7 @@ export class HttpServer {
       issueTicket: () => operators.tickets.issue(),
       spendCode: (code) => operators.passes.spend(code),
     })
-    this.#relay = new ServerRelay({ cluster: this.cluster, tls: server.tls, token: () => operators.token })
+    this.#relay = new ServerRelay({ cluster: this.cluster, tls: server.tls })
     this.#feed = new EventFeed(() => server.self().name)
     this.#watch = watchFrom(server)
     const ownHosts = (): (string | undefined)[] => [options.advertisedHost, options.bindHost, hostname()]

@@ -12,8 +12,3 @@ export {
   type ServerProcessOptions,
 } from './options/server-process-options.js'
 export { startServer, type RunningServer, type StopReason } from './start-server.js'
-
-// For `jwp level`. These names may change in any release.
-export type { LevelAnswer } from './operator/cluster-routes.js'
-export { StatusLines } from './watch/status-lines.js'
-export { walkNetwork } from './watch/walk-network.js'

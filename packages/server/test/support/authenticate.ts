@@ -1,5 +1,9 @@
 /** The join request that an empty server sends to the core named `me`. */
-import { asServerId, type Address, type ServerMessageOf } from '@jwp/protocol'
+import { asServerId, newestLevel, type Address, type ServerMessageOf } from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
+
+/** What a new cluster of this release reports. */
+export const newestLevels = { log: lowestLevel, speaks: newestLevel }
 
 export const authenticate = (
   from: Address,
@@ -19,5 +23,7 @@ export const authenticate = (
   sinceMs: 0,
   root: false,
   dry: false,
+  speaks: newestLevel,
+  levels: newestLevels,
   ...more,
 })

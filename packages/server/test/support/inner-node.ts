@@ -20,7 +20,7 @@ import {
   type ServerMessage,
 } from '@jwp/protocol'
 import { encodeJsonLines, type ServerCore, type ServerEffect, type ServerInput } from '@jwp/server/core'
-import { authenticate } from './authenticate.js'
+import { authenticate, newestLevels } from './authenticate.js'
 import { address, clock, makeCore, platform as plain, type CoreOptions } from './make-core.js'
 
 const platform = { ...plain, sha256Hex: (text: string) => Buffer.from(text).toString('hex') }
@@ -76,6 +76,7 @@ export class InnerNode {
       clock,
       you: address('me'),
       speaks: newestLevel,
+      levels: newestLevels,
     })
     if (this.core.inspect().role !== 'child') throw new Error('it has not attached')
     this.#log(marker)
@@ -94,7 +95,7 @@ export class InnerNode {
     return link
   }
 
-  /** Raises the cluster to the newest feature level, as MQTT needs. */
+  /** Logs the newest feature level, as a root does before the first message. */
   atNewestLevel(): this {
     const body = platform.encodeUtf8(JSON.stringify({ level: newestLevel }))
     this.#log({ ...marker, publisher: asPublisherId('other'), n: ++this.#learned, kind: 'level', body })

@@ -21,6 +21,7 @@ export class ManualCore {
   readonly core: ServerCore
   readonly changes: StoreChange[] = []
   effects: ServerEffect[] = []
+  msPerInput = 1
   #nowMs = 1_800_000_000_000
 
   constructor({ restored, ...options }: CoreSettings = {}) {
@@ -30,7 +31,7 @@ export class ManualCore {
   /** Handles the inputs in one turn, and returns the effects. */
   turn(...inputs: ServerInput[]): ServerEffect[] {
     this.effects = [...inputs, { type: 'turn-ended' } as const].flatMap((input) => [
-      ...this.core.handle(input, ++this.#nowMs),
+      ...this.core.handle(input, (this.#nowMs += this.msPerInput)),
     ])
     for (const effect of this.effects) if (effect.type === 'store') this.changes.push(effect.change)
     return this.effects

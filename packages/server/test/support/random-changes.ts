@@ -102,7 +102,7 @@ function changeFrom(before: StoredState, turn: Turn, number: number): StoreChang
   const publisher = publisherOf(turn.cursor % 3)
   apply({ cursors: [[publisher, turn.cursor === 0 ? 0 : number]] })
   if (turn.commits) apply({ commit: lastOf(state) })
-  if (turn.cursor === 1) apply({ highestEpochNumber: number, oldestLevel: number })
+  if (turn.cursor === 1) apply({ highestEpochNumber: number })
   return change
 }
 

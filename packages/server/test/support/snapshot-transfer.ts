@@ -18,6 +18,7 @@ import {
 import { nothingStored, type ServerEffect, type StoredState } from '@jwp/server/core'
 import { ManualCore, type CoreSettings } from './manual-core.js'
 import { address } from './make-core.js'
+import { newestLevels } from './authenticate.js'
 
 const parentId = asServerId('p#1')
 export const term = asEpoch(`1.${parentId}`)
@@ -168,6 +169,8 @@ export class SnapshotReceiver {
     hear({ type: 'REFUSE', why: 'rooted' })
     hear({
       type: 'AUTHENTICATION_SUCCESS',
+      speaks: newestLevels.speaks,
+      levels: newestLevels,
       id: parentId,
       path: [{ id: parentId, address: address('p') }],
       succession: [],
@@ -187,6 +190,8 @@ export class SnapshotReceiver {
 function authenticate(name: string): ServerMessage {
   return {
     type: 'AUTHENTICATE',
+    speaks: newestLevels.speaks,
+    levels: newestLevels,
     secret: 'me',
     mysecret: name,
     name: address(name).name,

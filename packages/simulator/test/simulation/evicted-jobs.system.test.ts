@@ -5,9 +5,7 @@ import { runPlan, type WorldPlan } from '@jwp/simulator/world'
 import test from 'ava'
 
 const file = new URL('../../kept-plans/a-members-server-has-evicted-its-jobs.json', import.meta.url)
-const newest = JSON.parse(readFileSync(file, 'utf8')) as WorldPlan
-/** Limit the servers to a feature level at which they cannot read history from each other. */
-const plan = { ...newest, servers: newest.servers.map((server) => ({ ...server, speaks: 3 })) }
+const plan = JSON.parse(readFileSync(file, 'utf8')) as WorldPlan
 
 interface Operation {
   readonly outcome?: string
@@ -37,21 +35,5 @@ function run(world: WorldPlan) {
 }
 
 test("a group member's server reads jobs that it has evicted from another server", (t) => {
-  t.deepEqual(run(newest), { violations: [], lacked: new Set(), missed: new Set() })
-})
-
-test("at feature level 3, a job that no member's server has is reported as missed", (t) => {
-  const { violations, lacked, missed } = run(plan)
-  t.deepEqual(violations, [])
-  t.true(lacked.size > 0)
-  t.deepEqual([...missed].sort(), [...lacked].sort())
-})
-
-test("at feature level 3, a job that one member's server lacks runs at another member", (t) => {
-  const junior = plan.workers![0]!
-  const senior = { ...junior, name: 'all1', servers: ['s2'], startAtMs: 3_000, concurrency: 1 }
-  const { violations, lacked, missed } = run({ ...plan, workers: [junior, senior] })
-  t.deepEqual(violations, [])
-  t.true(lacked.size > 0)
-  t.is(missed.size, 0)
+  t.deepEqual(run(plan), { violations: [], lacked: new Set(), missed: new Set() })
 })

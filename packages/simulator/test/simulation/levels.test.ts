@@ -15,7 +15,7 @@ const plan: WorldPlan = {
     remote: i === 0 ? undefined : i === 3 ? 's2' : 's0',
     startAtMs: i * 200,
     skewMs: 0,
-    ...(name === old ? { speaks: 1 } : {}),
+    ...(name === old ? { speaks: 7 } : {}),
   })),
   clients: names.map((name, i) => ({
     name: `c${i}`,
@@ -52,12 +52,12 @@ test('an old server that is partitioned while the feature level rises stays sepa
   const world = new World(plan, nodePlatform, [...judge.observers, warnings])
   judge.watch(world)
   world.advance(4_000)
-  t.deepEqual(levelsIn(world), [1, 1, 1, 1], 'an old server is attached')
+  t.deepEqual(levelsIn(world), [7, 7, 7, 7], 'an old server is attached')
   world.advance(16_000)
-  t.deepEqual(levelsIn(world), [newestLevel, newestLevel, 1, 1])
+  t.deepEqual(levelsIn(world), [newestLevel, newestLevel, 7, 7])
   t.is(world.alive().filter(({ core }) => core.inspect().role === 'root').length, 2, 'they stay apart')
   const words = new RegExp(
-    `belongs to another cluster: a log at level ${newestLevel} cannot go to s3, which speaks level 1 only`,
+    `belongs to another cluster: a log at level ${newestLevel} cannot go to s3, which speaks level 7 only`,
   )
   t.true(
     warnings.said.some((said) => said.startsWith('s0') && words.test(said)),

@@ -280,15 +280,10 @@ for (const reconnects of [false, true])
     }
   })
 
-for (const [level, isClean] of [
-  [undefined, false],
-  [undefined, true],
-  [6, false],
-] as const)
-  test(`a restart from the disk does not replay messages that a ${isClean ? 'clean' : 'persistent'} session has resent elsewhere, at feature level ${level ?? 7}`, (t) => {
+for (const isClean of [false, true])
+  test(`a restart from the disk does not replay messages that a ${isClean ? 'clean' : 'persistent'} session has resent elsewhere`, (t) => {
     const servers = ['s0', 's1', 's2'].map((name, k) => ({
       ...{ name, remote: k === 0 ? undefined : 's0', startAtMs: 100 * k, skewMs: 0, disk: true },
-      ...(level !== undefined && { speaks: level }),
     }))
     const { violations, got, sent } = run(
       [reader('lamp', 'data/#'), writer('counter', ['s2', 's0'], 'data/n', 20, { isClean })],

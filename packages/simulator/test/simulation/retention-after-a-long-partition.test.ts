@@ -66,7 +66,7 @@ for (const [keeping, expiring] of [
             direction: 'both',
           },
         ],
-        limits: { retentionMs: 1_500, level: 'newest' },
+        limits: { retentionMs: 1_500 },
         readsHistory: true,
       },
       nodePlatform,
@@ -121,7 +121,7 @@ for (const disk of [false, true])
         faults: [
           { kind: 'partition', atMs: 3_000, forMs: 14_000, side: ['s2', 's3', 'team'], direction: 'both' },
         ],
-        limits: { retentionMs: 1_500, level: 'newest' },
+        limits: { retentionMs: 1_500 },
         readsHistory: true,
       },
       nodePlatform,

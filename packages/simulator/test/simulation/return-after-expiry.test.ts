@@ -92,8 +92,6 @@ for (const [title, limits, restarts] of [
   ['the log still has its expiry', {}, false],
   ['the servers have restarted', shortLog, true],
   ['later expiries have displaced its own', { ...shortLog, expiredPublishers: 1 }, false],
-  ['the feature level is below 6', { ...shortLog, level: 'keep' }, false],
-  ['the servers have restarted below feature level 6', { ...shortLog, level: 'keep' }, true],
 ] as const)
   test(`an expired session continues its message sequence numbers when ${title}`, (t) => {
     const shadow = new LogShadow((promise, what) => t.fail(`${promise}: ${what}`))

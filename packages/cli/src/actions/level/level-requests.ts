@@ -1,26 +1,9 @@
 /** The requests of `jwp level`. */
-import { newestLevel } from '@jwp/protocol'
-import { StatusLines, walkNetwork, type LevelAnswer } from '@jwp/server'
-import { serverVersions } from '@jwp/server/internal'
-import { findLocalServer } from '../../shared/access/ask-as-operator.js'
+import type { LevelAnswer } from '@jwp/server/internal'
 import { RequestRejected, type OperatorClient } from '../../shared/access/operator-answer.js'
-import { dialTlsOf } from '../../shared/secrets/operator-tls.js'
 
-/**
- * Reads the cluster's feature level and its servers' versions. A server below level 6 does not list the versions. If
- * that server is local, this uses its secret from the runtime folder to ask each server, as `jwp tree` does.
- * @throws CliFailure
- */
-export async function readLevel(server: OperatorClient): Promise<LevelAnswer> {
-  const answer = await server.ask<LevelAnswer>('/level')
-  const { host, port, tls } = server.place
-  const secret = findLocalServer(host, port)?.secret
-  if (answer.servers !== undefined || secret === undefined) return answer
-  const lines = new StatusLines(tls && dialTlsOf(tls))
-  const view = await walkNetwork([{ host, port, secret }], lines.ask).finally(() => lines.close())
-  if (view.servers.length === 0) return answer
-  return { ...answer, newest: newestLevel, ...serverVersions(view, newestLevel, answer.behind) }
-}
+/** @throws CliFailure */
+export const readLevel = (server: OperatorClient): Promise<LevelAnswer> => server.ask('/level')
 
 /**
  * A server's refusal names only some of the outdated servers, so the advice lists them all.
@@ -30,7 +13,7 @@ export async function raiseLevel(
   server: OperatorClient,
   level: number,
   by: string,
-): Promise<{ index: number }> {
+): Promise<{ index: number; level?: number }> {
   try {
     return await server.ask('/level', { level, by })
   } catch (error) {

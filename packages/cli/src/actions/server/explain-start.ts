@@ -53,7 +53,6 @@ export function explainStop({ exitCode, info, code }: StopReason, { remote }: Jo
   const sameVersion = `run the same JWP version here and at ${address}`
   const hints = {
     version: sameVersion,
-    level: sameVersion,
     outdated: sameVersion,
     restored: undefined,
     mode: `use the same --strict and --clock here and at ${address}`,

@@ -65,7 +65,7 @@ async function runCluster(settings: UpSettings): Promise<void> {
     serverFlags,
     clockFlags,
     // All servers run this version, so default to the newest feature level.
-    serverEnvironment: { JWP_LEVEL: process.env['JWP_LEVEL'] ?? 'newest', ...parentWatch?.environment },
+    serverEnvironment: parentWatch?.environment ?? {},
   }
   const palette = paletteFor(process.stdout, process.env)
   const region = await openLiveRegion(process.stdout)

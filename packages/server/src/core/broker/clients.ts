@@ -262,9 +262,9 @@ export class Clients {
       const isInLog = at <= index || (at <= position && log.epochAt(at) === itsEpoch)
       return [filter, isInLog ? at : index] as const
     })
-    const confirmed = this.needs.durableCursors.confirmed(client, index, listed)
-    this.needs.tracker.confirmed(client.id, confirmed)
-    if (client.session !== undefined) this.needs.cursors.confirmed(client.session.publisher, confirmed)
+    this.needs.durableCursors.confirmed(client, index, listed)
+    this.needs.tracker.confirmed(client.id, index)
+    if (client.session !== undefined) this.needs.cursors.confirmed(client.session.publisher, index)
   }
 
   #invalid(

@@ -79,7 +79,6 @@ export interface PersistentSessionServices {
   readonly crashCheck: Parts['crashCheck']
   readonly earlierWills: Only<'earlierWills', 'waitsUntilMs'>
   readonly progressMerge: Only<'progressMerge', 'holds' | 'openSession'>
-  readonly levelGate: Only<'levelGate', 'open'>
   readonly sessionOperations: Only<'sessionOperations', 'add' | 'committed' | 'positionAt'>
   readonly admission: Parts['admission']
 }

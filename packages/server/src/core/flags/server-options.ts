@@ -207,7 +207,7 @@ export const sharedServerOptions = defineOptions({
     group: groups.tree,
     core: 'limits.level',
     mustMatch: true,
-    help: 'When to raise the feature level, after which older servers are rejected: needed (on first use, unless the cluster had an older server); keep (only with "jwp level"); auto (also a minute after all support it); newest (once all do)',
+    help: 'When to raise the feature level, after which older servers are rejected: keep (only with "jwp level"); needed, auto or newest (a minute after all servers support it)',
   },
   ...storageOptions,
   access: {

@@ -73,6 +73,7 @@ const treeListenersOf = (components: Components): TreeListener[] => [
   components.receipts,
   components.stable,
   components.membership,
+  components.levelGate,
   ...components.host.treeListeners.afterLog,
   components.liveness,
   components.lastSearch,

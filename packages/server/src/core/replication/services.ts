@@ -6,13 +6,14 @@ import type { StableIndex } from './commit/stable-index.js'
 import type { ChildHandover } from './joining/child-handover.js'
 import type { Leaving } from './joining/leaving.js'
 import type { Membership } from './joining/membership.js'
-import type { ClusterLevel } from './levels/cluster-level.js'
+import type { LoggedLevel } from './levels/cluster-level.js'
 import type { LevelGate } from './levels/level-gate.js'
 import type { LinkTable } from './links/link-table.js'
 import type { Liveness } from './links/liveness.js'
 import type { RetryBudget } from './links/retry-budget.js'
 import type { Timers } from './links/timers.js'
 import type { LiveTraffic } from './log/live-traffic.js'
+import type { LogProjection } from './log/log-projection.js'
 import type { Log } from './log/log.js'
 import type { OutboundQueue } from './log/outbound-queue.js'
 import type { OtherTrees } from './merging/other-trees.js'
@@ -32,6 +33,7 @@ import type { Deadpool } from './tree/deadpool.js'
 import type { LostServers } from './tree/lost-servers.js'
 import type { RoleKeeper } from './tree/role.js'
 
+export type { LoggedLevel }
 export type { LogProjection, Restart } from './log/log-projection.js'
 export type { LogFollower } from './log/log-follower.js'
 export type { LogHold } from './pipeline/retention.js'
@@ -81,16 +83,13 @@ export interface LogServices {
   readonly retention: Pick<Retention, 'hold' | 'isBehind'>
   readonly liveTraffic: Pick<LiveTraffic, 'isRecent'>
   readonly wallClock: Pick<WallClock, 'hybridMs'>
-  readonly clusterLevel: ClusterLevel
+  readonly clusterLevel: LoggedLevel & LogProjection
 }
 
 /** Services for appending to the log. */
 export interface WriteServices {
-  readonly ownEntries: Pick<
-    OwnEntries,
-    'mayContinueRun' | 'publish' | 'publishActivity' | 'publishJson' | 'publishLines'
-  >
-  readonly levelGate: Pick<LevelGate, 'isSupported' | 'mayOccur' | 'needsOperator' | 'open' | 'whyNot'>
+  readonly ownEntries: Pick<OwnEntries, 'publish' | 'publishActivity' | 'publishJson' | 'publishLines'>
+  readonly levelGate: Pick<LevelGate, 'isSupported'>
   readonly restoration: Pick<NumberRestoration, 'restore'>
   readonly uplink: Pick<Uplink, 'awaitHeld' | 'publish'>
   readonly queue: Pick<OutboundQueue, 'all' | 'bytes' | 'has' | 'replace' | 'size'>

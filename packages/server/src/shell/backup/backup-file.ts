@@ -9,11 +9,9 @@ import { buffer } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
 import {
   fromWire,
-  highestInCommon,
   MalformedMessage,
   maxFrameBytes,
   newestLevel,
-  serverProtocolVersions,
   softwareVersion,
   toWire,
   type ServerMessage,
@@ -26,13 +24,12 @@ import { packPart, partsIn, type BackupPart } from './history-section.js'
 const title = 'JWP backup '
 const longestLineBytes = 4_096
 const checksumBytes = 32
-/** In this format, the history and its length follow the messages. A backup without history keeps the older format. */
+/** The first format that was released. */
+const oldestFormat = 2
+/** From this format on, the history and its length follow the messages. The history may be empty. */
 const historyFormat = 4
-/**
- * The backup format for a feature level. From level 4 on, each level has its own, so that older software refuses the
- * data. The layout is that of format 4, but the history may be empty.
- */
-const formatAt = (level: number): number => (level >= 4 ? level + 1 : serverProtocolVersions[1])
+/** Each feature level has its own backup format, so that older software refuses the data. */
+const formatAt = (level: number): number => level + 1
 const historyLengthBytes = 8
 
 export interface AboutBackup {
@@ -52,7 +49,7 @@ export const aboutBackupOf = (
   { retainedTopics }: Pick<ServerFigures, 'retainedTopics'>,
   unixMs: number,
 ): AboutBackup => ({
-  protocol: formatAt(levels?.log ?? 1),
+  protocol: formatAt(levels!.log),
   software: softwareVersion,
   made: `${new Date(unixMs).toISOString().slice(0, 19)}Z`,
   server: name,
@@ -67,11 +64,10 @@ export class NoBackup extends Error {}
 export async function* backupBytes(
   about: AboutBackup,
   messages: Iterable<BackupMessage>,
-  history?: Iterable<BackupPart>,
+  history: Iterable<BackupPart> = [],
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
-  const protocol = history === undefined ? about.protocol : Math.max(about.protocol, historyFormat)
-  const line = Buffer.from(`${title}${JSON.stringify({ ...about, protocol })}\n`)
+  const line = Buffer.from(`${title}${JSON.stringify(about)}\n`)
   hash.update(line)
   yield line
   for (const message of messages) {
@@ -81,12 +77,11 @@ export async function* backupBytes(
     }
     await setImmediate()
   }
-  if (protocol >= historyFormat)
-    for (const bytes of historyBytes(history ?? [])) {
-      hash.update(bytes)
-      yield bytes
-      await setImmediate()
-    }
+  for (const bytes of historyBytes(history)) {
+    hash.update(bytes)
+    yield bytes
+    await setImmediate()
+  }
   yield hash.digest()
 }
 
@@ -172,9 +167,9 @@ function aboutFrom(path: string, line: Buffer): AboutBackup {
   }
   const { protocol = 0, software = '?', made = '?', server = '?' } = about
   const { names = 0, retainedTopics = 0 } = about
-  if (highestInCommon([serverProtocolVersions[0], formatAt(newestLevel)], [protocol, protocol]) !== undefined)
+  if (protocol >= oldestFormat && protocol <= formatAt(newestLevel))
     return { protocol, software, made, server, names, retainedTopics }
-  const which = protocol > serverProtocolVersions[1] ? 'a newer' : 'an older'
+  const which = protocol > oldestFormat ? 'a newer' : 'an older'
   throw new NoBackup(
     `${path} was written by ${which} version of JWP (${software}) than this one (${softwareVersion}) reads: restore it with that version`,
   )
@@ -188,7 +183,7 @@ async function* messagesIn(
   for await (const chunk of createReadStream(path, range))
     for (const frame of frames.push(chunk as Buffer))
       for (const raw of unpackFrame(frame) ?? []) {
-        const message = fromWire(raw, serverProtocolVersions)
+        const message = fromWire(raw)
         if (message.type === 'FOREIGN') throw new MalformedMessage('it has messages of another version')
         yield message
       }

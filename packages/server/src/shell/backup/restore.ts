@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { count, countOf, newestLevel } from '@jwp/protocol'
+import { count, countOf } from '@jwp/protocol'
 import { restoredState, type StoredState } from '@jwp/server/core'
 import { ChangeWriter } from '../disk/tables/change-writer.js'
 import { DataFolder } from '../disk/folder/data-folder.js'
@@ -91,9 +91,7 @@ async function fill(folder: string, state: StoredState): Promise<void> {
   try {
     makeJournal(folder)
     const change = { number: 1, restart: base, append: { from: base.index + 1, runs } }
-    // Reset `oldestLevel`: no server of the original cluster can join the restored one, so older servers need not hold
-    // back its feature level.
-    const changes = [{ ...change, commit, highestEpochNumber, oldestLevel: newestLevel }]
+    const changes = [{ ...change, commit, highestEpochNumber }]
     await new ChangeWriter(tables, readContents(tables).shape).write([{ changes }], 0)
     // Store no server name: the first server that starts with this folder claims it.
     tables.root.transactionSync(() => {

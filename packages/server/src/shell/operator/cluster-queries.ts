@@ -6,7 +6,6 @@ import type { ServerCore } from '@jwp/server/core'
 import type { Job } from '../../core/broker/monitoring/job.js'
 import type { ServerAnswers, ServerQuery } from '../../core/broker/monitoring/queries.js'
 import { absentFrom } from '../watch/network-view.js'
-import { NoStatus } from '../watch/no-status.js'
 import { StatusLines } from '../watch/status-lines.js'
 import { isAt, walkNetwork, type StatusTarget, type WalkResult } from '../watch/walk-network.js'
 import { jobLimitMs, JobRunner } from './job-runner.js'
@@ -98,16 +97,10 @@ export class ClusterQueries {
     })
   }
 
-  /** Call after `find`. Resolves with undefined if that server's release issues no tickets. */
-  async ticketOf(target: StatusTarget): Promise<string | undefined> {
+  /** Call after `find`. */
+  async ticketOf(target: StatusTarget): Promise<string> {
     const query = JSON.stringify({ ask: 'ticket' } satisfies ShellQuery)
-    try {
-      return JSON.parse(await this.#connections.query(target, query, shellQueryLimitMs)) as string
-    } catch (error) {
-      if (error instanceof NoStatus && (error.why === 'version' || error.message.endsWith('upgrade it')))
-        return undefined
-      throw error
-    }
+    return JSON.parse(await this.#connections.query(target, query, shellQueryLimitMs)) as string
   }
 
   /** Spends a login code on the other servers, and resolves with whether none of them had seen it. */

@@ -56,8 +56,8 @@ const promoteRoute = ({ core, self, requests }: OperatorServer): OperatorRoute =
   },
 })
 
-/** The response of GET `/level`. Servers below feature level 6 send neither `servers` nor `unanswered`. */
-export interface LevelAnswer extends Partial<ServerVersions> {
+/** The response of GET `/level`. */
+export interface LevelAnswer extends ServerVersions {
   /** The cluster's level. */
   readonly level: number
   /** The newest feature level that all servers support. */
@@ -83,10 +83,15 @@ const levelRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute 
     }
     return [200, answer]
   },
-  change: ({ level, by }) => {
+  change: async ({ level, by }) => {
     if (!Number.isSafeInteger(level) || (level as number) < 1)
       throw new Error('level must be an integer, 1 or more')
-    return requests.ask({ type: 'raise-level', level: level as number, by: operatorNameIn(by) })
+    const [status, answer] = await requests.ask({
+      type: 'raise-level',
+      level: level as number,
+      by: operatorNameIn(by),
+    })
+    return [status, status === 200 ? { ...answer, level: core().status().levels!.log } : answer]
   },
 })
 

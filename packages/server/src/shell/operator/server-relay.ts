@@ -2,17 +2,13 @@
 import { Agent, request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { openSocket, type DialTls } from '@jwp/lines'
-import { isLoopbackHost } from '@jwp/protocol'
 import { linkProtocol } from '@jwp/transport/internal'
-import type { StatusTarget } from '../watch/walk-network.js'
 import { NoSuchServer, type ClusterQueries } from './cluster-queries.js'
 import type { OperatorAnswer } from './operator-requests.js'
 
 export interface ServerRelayNeeds {
   readonly cluster: Pick<ClusterQueries, 'find' | 'ticketOf'>
   readonly tls: DialTls | undefined
-  /** This server's operator token. */
-  readonly token: () => string
 }
 
 /** Idle connections are closed after this long, before the other server would close them. */
@@ -58,7 +54,7 @@ export class ServerRelay {
     try {
       const target = await this.needs.cluster.find(server)
       if (target === 'here') return target
-      const authorization = `Bearer ${await this.#credentialFor(target)}`
+      const authorization = `Bearer ${await this.needs.cluster.ticketOf(target)}`
       const relayed = httpRequest({
         ...{ agent: this.#agent, host: target.host, port: target.port, signal: abandoned.signal },
         ...{
@@ -89,14 +85,6 @@ export class ServerRelay {
 
   close(): void {
     this.#agent.destroy()
-  }
-
-  /** A server of an earlier release issues no tickets, but may share this server's token. */
-  async #credentialFor(target: StatusTarget): Promise<string> {
-    const ticket = await this.needs.cluster.ticketOf(target)
-    if (ticket !== undefined) return ticket
-    if (this.needs.tls !== undefined || isLoopbackHost(target.host)) return this.needs.token()
-    throw new Error('it runs an older release, which needs TLS for this')
   }
 }
 

@@ -32,8 +32,8 @@ export function batchRoute({ core, requests }: OperatorServer): OperatorRoute {
         if (performance.now() > untilMs) break
       }
     }
-    const { room, hasFastHash } = accountAdditions
-    return [200, { users, hasFastHash, ...(room < Infinity && { room }) } satisfies BatchCheck]
+    const { room } = accountAdditions
+    return [200, { users, hasFastHash: true, ...(room < Infinity && { room }) } satisfies BatchCheck]
   }
   return {
     path: '/users/batch',

@@ -7,7 +7,7 @@ import { createHmac, randomBytes } from 'node:crypto'
 import PQueue from 'p-queue'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import { isFastSalt } from '../../core/broker/accounts/fast-hash.js'
-import { isReleasedTicket, isSameVerifier, verifierOf } from './scrypt.js'
+import { isSameVerifier, verifierOf } from './scrypt.js'
 
 type Check = ServerEffectOf<'check-secret'>
 
@@ -77,12 +77,11 @@ export class SecretHashing {
    * such logins do not accumulate towards the limit on concurrent logins.
    */
   async #isCorrect(check: Check): Promise<boolean> {
-    const { secret, verifier, ticket, isProven = false } = check
+    const { secret, verifier, isProven = false } = check
     // A random password needs no cache, and would only evict those that do.
     if (isProven && isFastSalt(check.salt)) return true
     const mac = this.#macOf(verifier, secret)
-    const isKnown =
-      isProven || this.#correctMacs.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
+    const isKnown = isProven || this.#correctMacs.get(verifier) === mac
     // Evict the cached password after a wrong guess. Otherwise only the right guess would be answered at once, and an
     // attacker could rule out the others without waiting for their hashes.
     if (!isKnown) this.#correctMacs.delete(verifier)

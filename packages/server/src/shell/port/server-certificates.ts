@@ -1,13 +1,7 @@
 /** The certificates that a server has in use: checks them against each other, and replaces them. */
 import { X509Certificate } from 'node:crypto'
 import { asClient, certificatesIn, certificateWarning, type TlsIdentity } from '@jwp/lines'
-import { defaultHost } from '@jwp/protocol/options'
-import {
-  CertificateExpiry,
-  coversHost,
-  earliestExpiryUnixMs,
-  type PublicIdentity,
-} from '@jwp/transport/internal'
+import { CertificateExpiry, earliestExpiryUnixMs, type PublicIdentity } from '@jwp/transport/internal'
 import { authoritiesIn, checkSeparate, openClientCa } from '../accounts/client-ca.js'
 import { CannotStart, type Renewal, type ServerProcessOptions } from '../options/server-process-options.js'
 
@@ -19,14 +13,12 @@ export interface Certificates {
 
 export class ServerCertificates {
   readonly expiry = new CertificateExpiry()
-  readonly #ownHost: string
   #current: Certificates | undefined
 
   /** @throws CannotStart */
   constructor(options: ServerProcessOptions) {
-    const { tls, publicTls, advertisedHost = defaultHost } = options
+    const { tls, publicTls } = options
     const clientCa = openClientCa(options)
-    this.#ownHost = advertisedHost
     if (tls === undefined) {
       if (publicTls === undefined) return
       throw new CannotStart('bad-option', '--public-cert requires --tls-cert, --tls-key and --tls-ca')
@@ -73,9 +65,6 @@ export class ServerCertificates {
     return [
       tls && certificateWarning(tls, unixMs),
       publicTls && publicExpiryWarning(publicTls, unixMs),
-      publicTls &&
-        coversHost(new X509Certificate(publicTls.cert), this.#ownHost) &&
-        `the public certificate also covers this server's own address, ${this.#ownHost}: servers and commands of releases up to feature level 6 cannot connect to it by that address`,
     ].filter((warning) => typeof warning === 'string')
   }
 

@@ -1,6 +1,6 @@
 /**
- * An operator's query on a link between servers. It follows a STATUS with the right secret, whose result says whether the
- * server takes queries: those of earlier releases do not. The core never sees these messages.
+ * An operator's query on a link between servers. It follows a STATUS with the right secret. The core never sees
+ * these messages.
  */
 
 export interface QueryMessage {
@@ -18,7 +18,7 @@ export interface QueryResult {
   readonly error?: string
 }
 
-/** The field in STATUS_RESULT by which a server announces that it accepts queries. */
+/** Servers and commands of 1e06946f send no query unless STATUS_RESULT has this field. */
 export const takesQueries = { takesQueries: true } as const
 
 const fieldOf = (raw: unknown, name: string): unknown => (raw as Record<string, unknown> | null)?.[name]
@@ -29,5 +29,3 @@ export const isQuery = (raw: unknown): raw is QueryMessage =>
   typeof fieldOf(raw, 'query') === 'string'
 
 export const isQueryResult = (raw: unknown): raw is QueryResult => fieldOf(raw, 'type') === 'QUERY_RESULT'
-
-export const offersQueries = (raw: unknown): boolean => fieldOf(raw, 'takesQueries') === true

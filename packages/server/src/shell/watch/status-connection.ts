@@ -13,7 +13,7 @@ import type { DialAttempt, DialTls } from '@jwp/lines'
 import { briefLookupWaitMs, hostNames } from '@jwp/lines/internal'
 import { dialLink, type Link } from '@jwp/transport'
 import { denialCode } from '../../core/replication/election/stop-code.js'
-import { isQueryResult, offersQueries, type QueryMessage } from './link-queries.js'
+import { isQueryResult, type QueryMessage } from './link-queries.js'
 import { NoStatus } from './no-status.js'
 import type { StatusTarget } from './walk-network.js'
 
@@ -39,7 +39,6 @@ export class StatusConnection {
   #requests: PendingRequest<ServerStatus>[] = []
   readonly #queries = new Map<number, PendingRequest<string>>()
   #queryCount = 0
-  #takesQueries = false
   /** Why this connection has failed, if it has. */
   #failure: NoStatus | undefined
 
@@ -82,7 +81,6 @@ export class StatusConnection {
   query(query: string, limitMs: number): Promise<string> {
     return new Promise((resolve, reject) => {
       if (this.#failure) return reject(this.#failure)
-      if (!this.#takesQueries) return reject(new NoStatus('version', 'it runs an older release'))
       const id = ++this.#queryCount
       const limit = setTimeout(() => this.#end(unreachable(`${this.#endpoint} does not answer`)), limitMs)
       this.#queries.set(id, { resolve, reject, limit })
@@ -131,7 +129,6 @@ export class StatusConnection {
     }
     if (message.type === 'AUTHENTICATION_FAIL') return this.#end(refused(this.#endpoint, message.info))
     if (message.type !== 'STATUS_RESULT') return
-    this.#takesQueries = offersQueries(raw)
     const request = this.#requests.shift()
     clearTimeout(request?.limit)
     request?.resolve(message.status)

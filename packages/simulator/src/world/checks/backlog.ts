@@ -8,7 +8,7 @@
  * That does not cover messages that a fault has delayed, or a client that logs out, so in those cases a message counts
  * as received once it is written to the socket.
  */
-import type { DurableBody, ClientCommand, ClientId, LevelBody, ServerCommand } from '@jwp/protocol'
+import type { DurableBody, ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -339,25 +339,10 @@ export class Backlog extends Checker implements Observer {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
         return topic !== undefined && behind.some(([filter, at]) => index > at && matchesTopic(filter, topic))
       }
-      // Per-filter cursors need feature level 3. Even after its last older server has gone, a cluster lacks them until
-      // a log entry raises the level.
-      const isRaised = log.entries
-        .slice(0, leftAt)
-        .some(({ kind, body }) => kind === 'level' && (jsonOf(body) as LevelBody).level >= 3)
-      const hasOneCursor = this.world.servers.some(
-        ({ options, endedAtMs = Infinity }) =>
-          (options.newestLevel ?? Infinity) < 3 && (endedAtMs > confirmedMs || !isRaised),
-      )
-      const byLevel = (index: number): string | undefined =>
-        hasOneCursor && behind.some(([, at]) => index > at)
-          ? "below feature level 3, a device's one cursor waits for its slowest filter"
-          : undefined
       const had = new Set(
         visit.had
           .filter(({ key, index }) => index <= confirmed && !isWaiting(key, index))
-          .filter(({ key, index }) =>
-            counter.checksUnless(excuse ?? excuseOnEitherSide(forks, key) ?? byLevel(index)),
-          )
+          .filter(({ key }) => counter.checksUnless(excuse ?? excuseOnEitherSide(forks, key)))
           .map(({ key }) => key),
       )
       this.once += had.size

@@ -2,8 +2,6 @@
  * Checks that a publisher which returns after its session expired causes no duplicates, and that no logged message is
  * reported as lost.
  */
-import { newestLevel } from '@jwp/protocol'
-import { levelSix } from '@jwp/protocol/internal'
 import { Checker } from './checker.js'
 import { skippedKeys, type ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
@@ -13,12 +11,8 @@ const guarantee = 'an expired session repeats nothing'
 export class ExpiredSessions extends Checker {
   judge(log: ShadowLog): void {
     const { coverage, shadow } = this.run
-    const hasOldServer = this.world.servers.some(
-      ({ options }) => (options.newestLevel ?? newestLevel) < levelSix,
-    )
-    const excuse = hasOldServer ? 'a server did not support feature level 6' : undefined
     const expiries = log.entries.reduce((sum, { expires }) => sum + expires.length, 0)
-    if (!coverage.of(guarantee, 'expiries').checksUnless(excuse, expiries)) return
+    coverage.of(guarantee, 'expiries').check(expiries)
     for (const key of shadow.loggedAgain) this.accuse(guarantee, `${key} was logged twice`)
     for (const [k, { kind, body }] of log.entries.entries()) {
       if (kind !== 'skip' || (jsonOf(body) as unknown[]).includes('expired')) continue

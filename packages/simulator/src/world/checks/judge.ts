@@ -308,7 +308,7 @@ export class Judge {
     this.#accountsSurvive.judge(log)
     this.#changedAccounts.judge(log)
     this.#memory.judge(hasOneHistory)
-    this.#levels.judge()
+    this.#levels.judge(log)
     this.#founders.judge(log)
     this.#closedCluster.judge(log)
     this.#compareAndSet.judge(log)

@@ -120,7 +120,7 @@ export class MemoryBounds extends Checker implements Observer {
 
   /**
    * Checks that a server tracks exactly the unexpired publishers of its log. There can be at most one per server
-   * process, client session and `skip` entry, and per batch of revocations or finished jobs that a merge has copied.
+   * process, client session, `skip` or `level` entry, and batch of revocations or finished jobs that a merge has copied.
    */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()
@@ -128,11 +128,11 @@ export class MemoryBounds extends Checker implements Observer {
     const named = [...numbers].filter(([, n]) => n > 0).map(([publisher]) => publisher)
     if (publishers !== named.length)
       this.#complain(server, `numbers ${publishers} publishers, its log names ${named.length}`)
-    const mergeKinds = ['skip', 'access', 'rule', 'account', 'group']
-    const ofMerges = entries.filter(
-      ({ kind, publisher }) => mergeKinds.includes(kind) && publisher.includes('/'),
+    const kindsApart = ['skip', 'level', 'access', 'rule', 'account', 'group']
+    const apart = entries.filter(
+      ({ kind, publisher }) => kindsApart.includes(kind) && publisher.includes('/'),
     )
-    const fresh = new Set(ofMerges.map(({ publisher }) => publisher))
+    const fresh = new Set(apart.map(({ publisher }) => publisher))
     const most = processes + named.filter((publisher) => fresh.has(publisher)).length
     if (publishers > most)
       this.#complain(server, `numbers ${publishers} publishers, there were ${most} in all`)

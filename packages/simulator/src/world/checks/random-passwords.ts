@@ -1,8 +1,7 @@
 /**
- * Checks the passwords that operators set. Only one that is declared random gets the fast hash, and only from feature
- * level 7. A batch of accounts is confirmed only if each of them has its password.
+ * Checks the passwords that operators set. Only one that is declared random gets the fast hash. A batch of
+ * accounts is confirmed only if each of them has its password.
  */
-import { levelSeven } from '@jwp/protocol/internal'
 import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import { isFastSalt, verifierOf } from '../processes/password-hash.js'
@@ -12,14 +11,12 @@ import { Checker } from './checker.js'
 export class RandomPasswords extends Checker implements Observer {
   readonly judged = { fastHashes: 0, batches: 0 }
 
-  serverTurnEnded(server: ServerProcess, { user, levels }: Inspection): void {
+  serverTurnEnded(server: ServerProcess, { user }: Inspection): void {
     if (!server.isAlive) return
     for (const { username, randomSecrets } of this.world.members) {
       const account = user(username)
       if (account === undefined || !isFastSalt(account.salt)) continue
       this.judged.fastHashes++
-      if (levels().now < levelSeven)
-        this.accuse('a fast hash needs feature level 7', `${username} has one at ${server.id}`)
       if (!randomSecrets.some((secret) => this.#isPasswordOf(account, secret)))
         this.accuse('a chosen password gets the slow hash', `${username} has a fast one at ${server.id}`)
     }

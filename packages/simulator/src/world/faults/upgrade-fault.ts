@@ -3,6 +3,7 @@
  * between. Then an operator raises the cluster's feature level, after which an old server may still try to join.
  */
 import { newestLevel, type Random } from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
 import type { ServerProcess } from '../processes/server-process.js'
 import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 
@@ -16,7 +17,7 @@ export type UpgradeFault =
    */
   | { readonly kind: 'old-newcomer'; readonly atMs: number; readonly order: number }
 
-export const oldLevel = 1
+export const oldLevel = lowestLevel
 /** A server's downtime during an upgrade, in milliseconds. */
 const installMs = 50
 
@@ -25,15 +26,13 @@ export function drawUpgrade(
   random: Random,
   old: readonly string[],
   { fromMs, toMs }: Pick<FaultContext, 'fromMs' | 'toMs'>,
-  mayGoBack: boolean,
 ): UpgradeFault[] {
   const upgradedMs = fromMs + 0.7 * (toMs - fromMs)
   const installs = old.flatMap((server): UpgradeFault[] => {
-    const between = mayGoBack ? oldLevel : newestLevel
     const times = random.chance(0.25) ? 3 : 1
     return Array.from({ length: times }, () => Math.floor(random.between(fromMs, upgradedMs)))
       .sort((a, b) => a - b)
-      .map((atMs, k) => ({ kind: 'install', atMs, server, speaks: k % 2 === 0 ? newestLevel : between }))
+      .map((atMs, k) => ({ kind: 'install', atMs, server, speaks: k % 2 === 0 ? newestLevel : oldLevel }))
   })
   const later = (): number => Math.floor(random.between(upgradedMs, toMs))
   return [
@@ -60,17 +59,7 @@ export function strikeUpgrade(scene: FaultScene, fault: UpgradeFault): void {
   }
 }
 
-/** A cluster that has never had an old server raises its feature level by itself, and then cannot be rolled back. */
-function hasBegunAbove({ servers }: FaultScene, level: number): boolean {
-  const members = servers.filter(({ core }) => core.inspect().lastIndex > 0)
-  return (
-    members.every(({ options }) => (options.newestLevel ?? newestLevel) === newestLevel) &&
-    members.some(({ core }) => core.inspect().levels().now > level)
-  )
-}
-
 function install(scene: FaultScene, host: string, speaks: number): void {
-  if (hasBegunAbove(scene, speaks)) return
   scene.install(host, speaks)
   const running = scene.alive().find((server) => server.host === host)
   if (running !== undefined) restart(scene, running)

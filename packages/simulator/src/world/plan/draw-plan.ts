@@ -28,7 +28,7 @@ import {
   drawRetainedBytes,
   drawRooms,
   withPublishRules,
-  withLevel4Rules,
+  withPlaceholderRules,
 } from './draw-rooms.js'
 import { drawPublishers, drawTopics } from './draw-topics.js'
 import { drawDiskHangs } from '../faults/disk-hang-fault.js'
@@ -75,11 +75,9 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   return families.includes('strict') ? withClockReplicas(withStrict(plan)) : plan
 }
 
-/** Connection events need feature level 6. */
 function withWatcher(plan: WorldPlan): WorldPlan {
   const hasClients = plan.mqttClients !== undefined || plan.users !== undefined
-  const isCurrent = plan.servers.every(({ speaks }) => speaks === undefined)
-  return hasClients && isCurrent && plan.seed % 3 === 0 ? { ...plan, isWatched: true } : plan
+  return hasClients && plan.seed % 3 === 0 ? { ...plan, isWatched: true } : plan
 }
 
 function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPlan {
@@ -124,8 +122,6 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   const context: FaultContext = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
   const longLines = forgets || families.length === 0 ? [] : drawOversizedMessages(seed, named, context)
   const upgraded = families.includes('restart') && !isAboutHistory ? drawUpgraded(seed, servers) : []
-  // Account changes raise the feature level early, after which old software cannot open the data folders.
-  const mayGoBack = members === undefined
   const rushes = forgets || families.length === 0 ? noRushes : drawRush(seed, context, families)
   const faults = withMore(
     drawFaults(random, context, families),
@@ -138,7 +134,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
       ...longLines,
       ...(families.length > 0 ? drawWindowStalls(seed, context, named) : []),
       ...rushes.faults,
-      ...(upgraded.length > 0 ? drawUpgrade(new Random(seed ^ 0x1e7e1), upgraded, context, mayGoBack) : []),
+      ...(upgraded.length > 0 ? drawUpgrade(new Random(seed ^ 0x1e7e1), upgraded, context) : []),
     ],
     context,
   )
@@ -160,7 +156,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
           rooms: withPublishRules(
             seed,
             {
-              ...(upgraded.length > 0 ? rooms : withLevel4Rules(seed, rooms)),
+              ...withPlaceholderRules(seed, rooms),
               ...drawInboxes(seed),
               ...drawReplays(seed),
               ...drawEventSource(seed),
@@ -185,11 +181,6 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
       ...drawSnapshotRows(seed),
       ...(forgets ? { sessionLifetimeMs } : {}),
       ...people.limits,
-      // Account changes need a higher feature level. A cluster raises its level on demand, unless it has had older
-      // servers, so half of the runs with upgrades configure the newest level explicitly.
-      ...(members === undefined || upgraded.length === 0 || seed % 2 === 0
-        ? {}
-        : { level: 'newest' as const }),
       ...rushes.limits,
       ...(hasRooms ? drawRetainedBytes(seed) : {}),
     },

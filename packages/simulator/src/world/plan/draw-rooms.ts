@@ -31,11 +31,11 @@ export function withPublishRules(seed: number, rooms: RoomsPlan, harmMs: number)
 }
 
 /**
- * Adds ACL features of feature level 4: some rules apply to `users`, and some filters begin with `{user}` or
+ * Adds further kinds of ACL rules: some rules apply to `users`, and some filters begin with `{user}` or
  * `{client}`. The subscribers are anonymous and have no client id, so of these rules only a deny with such a
  * placeholder affects them.
  */
-export function withLevel4Rules(seed: number, rooms: RoomsPlan): RoomsPlan {
+export function withPlaceholderRules(seed: number, rooms: RoomsPlan): RoomsPlan {
   const random = new Random(seed ^ 0xac14)
   if (!random.chance(0.5)) return rooms
   const changes = rooms.changes.map((change) => ({

@@ -4,7 +4,7 @@ import type { ServerPlan } from './world-plan.js'
 
 export const maxHarmMs = 12_000
 
-/** MQTT and consumer groups need the newest feature level. Other mixes cover these faults. */
+/** Other mixes cover these faults. */
 const leftOut = new Set<Fault['kind']>([
   'install',
   'raise-level',

@@ -63,7 +63,6 @@ export function withHistory(plan: WorldPlan, context: FaultContext): WorldPlan {
     ].sort((a, b) => a.atMs - b.atMs),
     limits: {
       ...plan.limits,
-      level: 'newest',
       offline: 'missed',
       backlogMs: 600_000,
       retentionMs: random.pick([3_000, 600_000, 600_000]),

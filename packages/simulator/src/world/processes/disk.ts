@@ -4,7 +4,7 @@
  * are lost, and none is written in part, as in LMDB.
  */
 import type { LogEntry, LogIndex } from '@jwp/protocol'
-import { entriesIn, logRuns, newestLevel, Random, RunTable } from '@jwp/protocol'
+import { entriesIn, logRuns, Random, RunTable } from '@jwp/protocol'
 import {
   applyChange,
   MemoryLogStore,
@@ -100,7 +100,6 @@ export class Disk {
       append,
       commit,
       highestEpochNumber,
-      oldestLevel: newestLevel,
     })
   }
 
@@ -197,7 +196,6 @@ class Content {
   #end: LogIndex = 0
   #commit: LogIndex = 0
   #highestEpochNumber = 0
-  #oldestLevel: number | undefined
   #strict: StoredState['strict']
   readonly #queue = new RunTable()
   readonly #cursors = new Map<StoredState['cursors'][number][0], LogIndex>()
@@ -215,7 +213,6 @@ class Content {
       runs: logRuns(entries),
       commit: this.#commit,
       highestEpochNumber: this.#highestEpochNumber,
-      ...(this.#oldestLevel === undefined ? {} : { oldestLevel: this.#oldestLevel }),
       ...(this.#strict && { strict: this.#strict }),
       queue: this.#queue.all(),
       cursors: [...this.#cursors],
@@ -226,7 +223,6 @@ class Content {
     this.#isUsed = true
     this.#applyToLog(change)
     this.#commit = change.commit ?? this.#commit
-    this.#oldestLevel = change.oldestLevel ?? this.#oldestLevel
     this.#strict = change.strict ?? this.#strict
     this.#highestEpochNumber = change.highestEpochNumber ?? this.#highestEpochNumber
     for (const range of change.unqueued ?? []) this.#queue.take(...range)

@@ -64,7 +64,7 @@ export const accountsMutants: readonly Mutant[] = [
   {
     title:
       'a client discards its login ticket, so its password must be hashed again when it resumes its session',
-    file: 'client/dist/core/own-secret.js',
+    file: 'client/dist/core/session/own-secret.js',
     from: 'this.#ticket = ticket;',
     to: ';',
     in: 'people',
@@ -75,14 +75,6 @@ export const accountsMutants: readonly Mutant[] = [
     from: 'ticket, username, verifier, secret]',
     to: 'ticket, username, secret]',
     in: 'people',
-  },
-  {
-    title: 'a random password gets the fast hash below feature level 7',
-    file: 'server/dist/core/broker/operators/new-secrets.js',
-    from: ' && levelGate.open(levelSeven) === undefined',
-    to: '',
-    in: 'people',
-    breaks: 'a fast hash needs feature level 7',
   },
   {
     title: 'any password matches a fast hash',
@@ -107,14 +99,14 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'a client gives up after one expired token instead of calling its token function again',
-    file: 'client/dist/core/login-retries.js',
+    file: 'client/dist/core/session/login-retries.js',
     from: 'hasTokenFunction === true',
     to: 'false',
     in: 'tokens',
   },
   {
     title: 'a client gives up while its token function returns an error page',
-    file: 'client/dist/core/login-retries.js',
+    file: 'client/dist/core/session/login-retries.js',
     from: 'this.#wasOnline || waitsForLogin === true',
     to: "this.#wasOnline && code === 'bad-token'",
     in: 'tokens',
@@ -150,7 +142,7 @@ export const accountsMutants: readonly Mutant[] = [
   {
     title: 'a password is rejected without waiting for changes that the server has not applied yet',
     file: 'server/dist/core/broker/logins/authentication.js',
-    from: 'if (!isRight && (isLast || !this.#maySecretsChange))',
+    from: 'if (!isRight && isLast)',
     to: 'if (!isRight)',
     in: 'people',
   },

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js'
 export const clientMutants: readonly Mutant[] = [
   {
     title: 'a client does not extend its connect timeout after a server failed to answer',
-    file: 'client/dist/core/server-search.js',
+    file: 'client/dist/core/connection/server-search.js',
     from: 'this.#connectLimits.timedOut(phase.endpoint);',
     to: '',
     in: 'a-client-connects-over-a-link-with-a-one-second-round-trip.json',
@@ -25,7 +25,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     title: 'a resent message loses its properties',
-    file: 'client/dist/core/own-messages.js',
+    file: 'client/dist/core/publishing/own-messages.js',
     from: '...(properties && { properties })',
     to: '...(properties && id > this.#sentBeforeUpTo && { properties })',
     in: 'processes',
@@ -33,14 +33,14 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     title: 'a client does not resend its filters at the next login',
-    file: 'client/dist/core/own-filters.js',
+    file: 'client/dist/core/subscribing/own-filters.js',
     from: 'return [...this.#sent];',
     to: 'return [];',
     in: 'processes',
   },
   {
     title: "a subscription goes live although its replay overflowed the client's buffer",
-    file: 'client/dist/core/subscribing.js',
+    file: 'client/dist/core/subscribing/subscribing.js',
     from: 'this.#openings.replayed(!this.#needs.readFlow.hasSkipped)',
     to: 'this.#openings.replayed(true)',
     in: 'processes',
@@ -55,7 +55,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     title: 'upload progress does not extend the wait for an acknowledgement',
-    file: 'client/dist/core/publishing.js',
+    file: 'client/dist/core/publishing/publishing.js',
     from: 'id <= own.loggedUpTo',
     to: 'false',
     in: 'phones',
@@ -63,7 +63,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     title: 'a download does not extend the wait for an acknowledgement',
-    file: 'client/dist/core/liveness.js',
+    file: 'client/dist/core/connection/liveness.js',
     from: '!isDownloading ||',
     to: 'true ||',
     in: 'phones',
@@ -71,7 +71,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     title: "a tab with throttled timers does not miss the server's PING",
-    file: 'client/dist/core/liveness.js',
+    file: 'client/dist/core/connection/liveness.js',
     from: 'this.#serverLimitMs = serverLimitMs;',
     to: '',
     in: 'phones',

@@ -96,7 +96,7 @@ export const presenceMutants: readonly Mutant[] = [
   },
   {
     title: 'a client confirms messages that its application has not handled yet',
-    file: 'client/dist/core/handled.js',
+    file: 'client/dist/core/positions/handled.js',
     from: 'this.#open === undefined ?',
     to: 'true ?',
     in: 'people',
@@ -125,7 +125,7 @@ export const presenceMutants: readonly Mutant[] = [
   {
     title:
       'a client confirms the messages of a durable subscription that its application has not reopened yet',
-    file: 'client/dist/core/cursors.js',
+    file: 'client/dist/core/positions/cursors.js',
     from: 'position === undefined && filterMatches(filter, topic)',
     to: 'false',
     in: 'people',

@@ -25,14 +25,14 @@ export const roomsMutants: readonly Mutant[] = [
   },
   {
     title: 'a client does not join its rooms again after a login',
-    file: 'client/dist/core/rooms.js',
+    file: 'client/dist/core/presence/rooms.js',
     from: 'membership.inFlight = membership.id = undefined;\n            this.#unsent.add(membership);',
     to: 'membership.inFlight = membership.id = undefined;\n if (membership.calls.length > 0) this.#unsent.add(membership);',
     in: 'rooms',
   },
   {
     title: 'a client that watches a room still lists the members that left while it was disconnected',
-    file: 'client/dist/core/room-watches.js',
+    file: 'client/dist/core/presence/room-watches.js',
     from: '[...left, ...members]',
     to: '[...members]',
     in: 'rooms',

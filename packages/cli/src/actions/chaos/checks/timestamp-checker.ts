@@ -3,7 +3,7 @@
  * all those received before it was requested. Unlike a server, it does not send its highest timestamp as a lower bound,
  * so the clocks must ensure this by themselves.
  */
-import { timestampAtUnixMs, type ClockMessage, type Endpoint } from '@jwp/protocol'
+import { clockProtocolVersions, timestampAtUnixMs, type ClockMessage, type Endpoint } from '@jwp/protocol'
 import { dialLink, type Link } from '@jwp/transport'
 
 export interface TimestampCheckerOptions {
@@ -88,7 +88,13 @@ export class TimestampChecker {
       if (open.size >= maxOpen) return
       const nonce = ++this.#nonce
       open.set(nonce, this.#highest)
-      link.send({ type: 'TIME', versions: [1, 1], nonce, count, atLeast: this.#highest === 0 ? ahead : 0 })
+      link.send({
+        type: 'TIME',
+        versions: clockProtocolVersions,
+        nonce,
+        count,
+        atLeast: this.#highest === 0 ? ahead : 0,
+      })
       link.flush()
     }, askEveryMs)
     this.#stops.push(() => {

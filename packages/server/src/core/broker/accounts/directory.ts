@@ -21,7 +21,7 @@ import {
   type StoredTable,
   type TableProjection,
 } from '../common/projection.js'
-import { levelFive } from '../common/level-five.js'
+import type { LoggedLevel } from '../../replication/services.js'
 import { externalAccountId, externalUser } from './external-user.js'
 import { registrationIn } from './registration-entry.js'
 
@@ -45,7 +45,7 @@ export interface DirectoryNeeds {
     Amendments,
     'deletedOf' | 'isDeleted' | 'mayBeBanned' | 'of' | 'rowOf' | 'changeAt'
   >
-  readonly clusterLevel: { readonly inLog: number }
+  readonly clusterLevel: LoggedLevel
   readonly onRegistered: (outcome: RegisterOutcome) => void
 }
 
@@ -234,13 +234,13 @@ export class Directory implements TableProjection {
 
   /**
    * Frees the user name if an externally authenticated user holds it and a local account is being registered under it.
-   * An external user is in this table only after reusing a deleted account's name. Needs feature level 5.
+   * An external user is in this table only after reusing a deleted account's name.
    */
   #freeIfExternal(body: RegisterBody, index: LogIndex): void {
     const user = this.#users.get(body.username)
     if (user === undefined || accountOf(user) !== externalAccountId || accountOf(body) === externalAccountId)
       return
-    if (this.needs.clusterLevel.inLog >= levelFive) this.#free(user, index)
+    if (!this.needs.clusterLevel.wasLoggedBelow(5)) this.#free(user, index)
   }
 
   #free(user: Registered, index: LogIndex): void {

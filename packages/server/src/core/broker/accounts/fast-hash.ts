@@ -1,5 +1,5 @@
 /**
- * The stored form of a random password, from feature level 7: one salted SHA-256. A slow hash adds nothing to 128
+ * The stored form of a random password: one salted SHA-256. A slow hash adds nothing to 128
  * random bits. The salt tells the two kinds apart, because it is all that a lookup at another server gets.
  */
 import type { Platform } from '@jwp/protocol'

@@ -7,7 +7,6 @@ import {
   type AccessRow,
   type Verdict,
 } from '@jwp/protocol'
-import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
 import type { Gatekeeper } from './gatekeeper.js'
 import { forgottenPerEntry, keptResets, type ForgetBody } from './forgotten-rules.js'
@@ -47,13 +46,10 @@ export class AccessChanges {
 
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: AccessChange): void {
-    const { permissions, levelGate, outbox } = this.needs
+    const { permissions, outbox } = this.needs
     const { verdict, by } = change
     const key = this.#keyOf(change)
-    const whyNot =
-      this.#whyNotAllowed(key, verdict) ??
-      this.#whyOverLimit(key, verdict) ??
-      levelGate.open(key.filter === clientsTopic ? levelSix : entryKindFor(key))
+    const whyNot = this.#whyNotAllowed(key, verdict) ?? this.#whyOverLimit(key, verdict)
     if (whyNot !== undefined) return outbox.push({ type: 'answer-operator', request, info: whyNot })
     this.#publish({ ...key, verdict, knows: permissions.rowOf(key)?.knows ?? [], by }, (index) => {
       const holds = this.#verdictOf(key)
@@ -88,18 +84,15 @@ export class AccessChanges {
   }
 
   #whyOverLimit(key: AccessKey, verdict: Verdict): string | undefined {
-    const { permissions, levelGate } = this.needs
+    const { permissions } = this.needs
     if (verdict !== 'default' && this.#verdictOf(key) === 'default' && permissions.size >= maxAccessRules)
       return `the limit of ${maxAccessRules} ACL rules is reached: reset some, or combine them with wildcards or {user}`
-    if (permissions.rowOf(key) !== undefined || permissions.resetCount < 2 * keptResets) return undefined
-    const whyNot = levelGate.whyNot('rule')
-    return whyNot && `too many reset rules are stored, and cannot be forgotten: ${whyNot}`
+    return undefined
   }
 
   #forgetOldResets(): void {
-    const { permissions, levelGate, ownEntries } = this.needs
+    const { permissions, ownEntries } = this.needs
     if (this.#isForgetting || permissions.resetCount < keptResets + forgottenPerEntry) return
-    if (levelGate.open('rule') !== undefined) return
     this.#isForgetting = true
     const oldest = permissions.resets.slice(0, forgottenPerEntry)
     const body: ForgetBody = { forget: oldest.map((row) => ({ ...row, earlier: undefined })) }

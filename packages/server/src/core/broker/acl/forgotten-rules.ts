@@ -1,6 +1,6 @@
 /**
  * A reset rule keeps its row as a tombstone, which wins against a concurrent "allow" and against a stale copy after a
- * merge. From feature level 4, the oldest tombstones are forgotten, and one summary row keeps their merged version
+ * merge. The oldest tombstones are forgotten, and one summary row keeps their merged version
  * vectors.
  */
 import {

@@ -4,7 +4,6 @@
  * release announces but cannot store.
  */
 import { maxOperatorWordsLength, type AccessBody, type Verdict } from '@jwp/protocol'
-import { levelEight } from '@jwp/protocol/internal'
 import type { ChildJoined, ParentFound, TreeListener } from '../../replication/services.js'
 import type { CommonParts } from '../common/parts.js'
 import {
@@ -16,6 +15,9 @@ import {
 } from '../common/stored-settings.js'
 import type { Gatekeeper } from './gatekeeper.js'
 import type { Permissions } from './permissions.js'
+
+/** Servers honour the stored settings from this feature level on. */
+const levelOfSettings = 8
 
 export interface SettingChangesNeeds extends Pick<
   CommonParts,
@@ -88,7 +90,7 @@ export class SettingChanges implements TreeListener {
     const { gatekeeper, permissions, levelGate } = this.needs
     if (this.#isStored(setting, verdict)) return false
     // An older server would list a new row among the ACL rules, and "jwp access apply" would remove it there.
-    if (permissions.setting(setting) === 'default') return levelGate.isSupported(levelEight)
+    if (permissions.setting(setting) === 'default') return levelGate.isSupported(levelOfSettings)
     return gatekeeper.unconfirmed.has(setting)
   }
 

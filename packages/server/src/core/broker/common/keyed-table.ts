@@ -1,6 +1,6 @@
 /**
  * The base of projections that are one map of rows. Their rows travel in the generic `records` list of snapshots, journals
- * and backups, which exists from feature level 3 on: no row may be added below that level.
+ * and backups.
  */
 import {
   list,

@@ -87,7 +87,7 @@ export class MessageCodec {
     return writeRecord(payload, meta, this.#suffixOf(user), this.platform, pooledBytes)
   }
 
-  /** Like `buildRaw`, for a payload that is too large for it. Such a body needs feature level 7. */
+  /** Like `buildRaw`, for a payload that is too large for it. */
   buildLarge(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
     // Leave room for the details of a dead letter.
     const maxBytes = maxStoredBytes - 65_536

@@ -1,17 +1,11 @@
-/** How rules are logged, so that servers below feature level 4 get only those that they read correctly. */
+/** The stored form of ACL rules. */
 import { presenceFilter, type AccessKey, type AccessKind, type Verdict } from '@jwp/protocol'
 import { isSysFilter } from '@jwp/protocol/internal'
 
-/**
- * How the filter `$presence` is stored. Older servers accept this form as the inbox of a session that cannot exist, so
- * a cluster that denies by default can add a rule for presence during a rolling upgrade.
- */
+/** How the filter `$presence` is stored: as the inbox of a session that cannot exist. */
 export const storedPresenceFilter = '$session/$presence'
 
-/**
- * ACL filters under `$SYS` are logged with this prefix. Older servers then accept them, taking them for filters on a
- * session's inbox.
- */
+/** ACL filters under `$SYS` are stored with this prefix. */
 const sysPrefix = '$session/'
 
 /**

@@ -16,7 +16,6 @@ import { Absences } from '../quotas/absences.js'
 import { Displacement } from '../quotas/displacement.js'
 import type { MakeRoom } from '../quotas/quota.js'
 import { deviceBytes, durableCursors, type DeviceRows } from './rows.js'
-import { levelFive } from '../common/level-five.js'
 
 export interface AbsentDevicesNeeds extends CommonParts {
   readonly presence: DeviceRows
@@ -157,11 +156,7 @@ export class AbsentDevices {
     const { self, ownEntries, presence, droppedBacklogs } = this.needs
     for (const [device] of devices) {
       const row = presence.row(device)
-      if (row?.durable === undefined) continue
-      droppedBacklogs.expire(durableCursors(row), cause)
-      // Recording an expired device in `ForgottenDevices` needs feature level 5. If the level cannot be raised, no
-      // record is kept.
-      this.needs.levelGate.open(levelFive)
+      if (row?.durable !== undefined) droppedBacklogs.expire(durableCursors(row), cause)
     }
     const body: GoneBody = { server: self.publisher, connections: [], devices }
     ownEntries.publishJson('gone', body, whenApplied)

@@ -14,7 +14,6 @@ import {
   type LogIndex,
   type PresenceRow,
 } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import type { ClientState } from '../common/client-state.js'
 import { deviceOf, deviceRowOf, durableCursors, type DeviceRows } from './rows.js'
 import type { SessionParts } from '../sessions/parts.js'
@@ -64,12 +63,8 @@ export class DurableCursors {
     const { tracksCursors } = client.features
     const row = this.#rowOf(client)
     const held = new Set(row?.held)
-    const mayBePassed = ([filter, after]: DurableFilter): boolean =>
-      held.has(filter)
-        ? !tracksCursors
-        : row!.connections.some(([, , from]) => from < after) &&
-          this.needs.levelGate.open('cursor') !== undefined
-    const whole = (row?.durable ?? []).filter((it) => asked.includes(it[0]) || !isResumed || !mayBePassed(it))
+    const mayBePassed = (filter: string): boolean => held.has(filter) && !tracksCursors
+    const whole = (row?.durable ?? []).filter(([it]) => asked.includes(it) || !isResumed || !mayBePassed(it))
     this.#served.delete(client)
     this.#confirmed.delete(client)
     this.#serve(
@@ -105,9 +100,9 @@ export class DurableCursors {
     const holds = filters
       .filter((filter) => known.get(filter)?.isHeld !== true && !this.#served.get(client)?.has(filter))
       .map((filter) => ({ filter, after: 0, isHeld: true }))
-    if (holds.length === 0 || this.needs.levelGate.open('cursor') !== undefined) return
+    if (holds.length === 0) return
     this.#publish(client, holds)
-    if (client.features.tracksCursors || this.needs.levelGate.open(levelSeven) !== undefined) return
+    if (client.features.tracksCursors) return
     const begun = holds.map(({ filter }) => [filter, at] as const)
     this.#creating.set(client, new Map([...(this.#creating.get(client) ?? []), ...begun]))
   }
@@ -153,42 +148,22 @@ export class DurableCursors {
   /**
    * Records that the client has handled everything up to `index`, except on the `listed` subscriptions, which give
    * their own positions.
-   * @returns how far the device's cursor may advance. Below feature level 3 subscriptions have no cursors of their own,
-   * so the slowest one sets the limit.
    */
-  confirmed(client: ClientState, index: LogIndex, listed: readonly DurableFilter[] = []): LogIndex {
-    if (deviceOf(client) === undefined) return index
+  confirmed(client: ClientState, index: LogIndex, listed: readonly DurableFilter[] = []): void {
+    if (deviceOf(client) === undefined) return
     if (!client.features.tracksCursors) this.#confirmed.set(client, [index, this.needs.log.epochAt(index)])
-    return Math.min(this.#hold(client, index, listed), this.#firstUnserved(client))
+    this.#hold(client, index, listed)
   }
 
-  /**
-   * The lowest cursor among the device's durable filters that this connection does not receive. Below feature level 3,
-   * filters have no cursors of their own, so the device's cursor must not pass it.
-   */
-  #firstUnserved(client: ClientState): LogIndex {
-    const row = this.#rowOf(client)
-    const served = this.#served.get(client)
-    if (row?.durable === undefined || row.durable.every(([filter]) => served?.has(filter))) return Infinity
-    const held = new Set(row.held)
-    const unserved = durableCursors(row).filter(
-      ([filter]) => served?.has(filter) !== true && !held.has(filter),
-    )
-    if (unserved.length === 0 || this.needs.levelGate.open('cursor') === undefined) return Infinity
-    return Math.min(...unserved.map(([, after]) => after))
-  }
-
-  /**
-   * Logs cursor changes for the filters that this connection receives. @returns how far the device's cursor may move
-   */
-  #hold(client: ClientState, index: LogIndex, listed: readonly DurableFilter[]): LogIndex {
+  /** Logs cursor changes for the filters that this connection receives. */
+  #hold(client: ClientState, index: LogIndex, listed: readonly DurableFilter[]): void {
     const row = this.#rowOf(client)
     const served = this.#served.get(client)
     const positions = new Map(client.features.tracksCursors ? listed : [])
     for (const filter of row?.held ?? [])
       if (served?.has(filter) !== true) positions.delete(filter)
       else if (served.get(filter) === 'implied' && !positions.has(filter)) positions.set(filter, index)
-    if (positions.size === 0) return index
+    if (positions.size === 0) return
     const known = this.#known(client)
     // A filter keeps its own cursor while that is behind the device's cursor. A request to share the device's cursor
     // again would be ignored by the presence table at this point, and would not be repeated later.
@@ -210,11 +185,7 @@ export class DurableCursors {
         // trigger another, endlessly.
         return after > before.after && this.needs.log.activitiesBetween(before.after, after) > 0
       })
-    if (changes.length === 0) return index
-    if (this.needs.levelGate.open('cursor') !== undefined)
-      return Math.min(index, ...changes.map(({ after }) => after))
-    this.#publish(client, changes)
-    return index
+    if (changes.length > 0) this.#publish(client, changes)
   }
 
   #rowOf(client: ClientState): PresenceRow | undefined {

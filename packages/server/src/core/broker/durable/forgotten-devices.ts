@@ -1,6 +1,6 @@
 /**
  * The replicated table of devices that expired while they had durable subscriptions. A device that returns can then be
- * told that it has lost messages. Feature level 5.
+ * told that it has lost messages.
  */
 import {
   count,
@@ -16,12 +16,12 @@ import type { Directory } from '../accounts/directory.js'
 import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
 import type { CommonParts } from '../common/parts.js'
 import { durableStart, type DeviceRows } from './rows.js'
-import { levelFive } from '../common/level-five.js'
+import type { LoggedLevel } from '../../replication/services.js'
 
 export const forgottenDevicesTable = keyedTable<LogIndex>('forgotten-devices', count)
 
 export interface ForgottenDevicesNeeds extends Pick<CommonParts, 'log' | 'platform'> {
-  readonly clusterLevel: { readonly inLog: number }
+  readonly clusterLevel: LoggedLevel
   readonly directory: Pick<Directory, 'freedAt'>
   readonly presence: DeviceRows
 }
@@ -46,7 +46,7 @@ export class ForgottenDevices extends KeyedTable<LogIndex> {
 
   apply(entry: LogEntry, index: LogIndex): void {
     const { platform, clusterLevel, directory } = this.needs
-    if (entry.kind === 'gone' && clusterLevel.inLog >= levelFive)
+    if (entry.kind === 'gone' && !clusterLevel.wasLoggedBelow(5))
       this.#forget(bodyOf(entry, goneBodyShape, platform)?.devices ?? [], index)
     if (this.rows.size === 0) return
     // A `durable` or `logout` entry shows that the device has logged in again, and so was notified of its loss.

@@ -11,7 +11,6 @@ import { LateDeadLetters } from './late-dead-letters.js'
 import { type Absence, type GroupRow, type LeaseRow, type MemberRow, type Operation } from './rows.js'
 import { SettledAhead } from './settled-ahead.js'
 import type { GroupParts } from './parts.js'
-import { levelFive } from '../common/level-five.js'
 
 /** How long a transient group waits for a member, so that it survives a failover. */
 const lingerMs = 10_000
@@ -180,11 +179,9 @@ export class Dispatcher {
    * other topics may be gone.
    */
   #survey({ id, row }: Group): void {
-    const { levelGate } = this.needs
     const missed = lossesAhead(this.needs, row)
     if (missed === undefined || missed === (row.missedAhead ?? 0)) return
-    if (levelGate.open(levelFive) === undefined)
-      this.#log({ does: 'survey', group: id, term: this.#term!, from: row.cursor, missed })
+    this.#log({ does: 'survey', group: id, term: this.#term!, from: row.cursor, missed })
   }
 
   #releaseAbsent({ id, members }: Group): void {
@@ -282,7 +279,7 @@ export class Dispatcher {
 
   /** @param credit undefined if the lease has used up its attempts, so that its jobs become dead letters */
   #retry(group: Group, lease: LeaseRow, credit: Credit | undefined): Shares {
-    const { codec, levelGate, ownEntries, time } = this.needs
+    const { codec, ownEntries, time } = this.needs
     const { attempt, isSuspect, lackedBy, isRevived, reason = 'unknown', error } = lease
     const shares = new Shares()
     const indexes = lease.indexes.slice(0, Math.min(maxRetriedJobs, credit?.free ?? Infinity))
@@ -292,10 +289,8 @@ export class Dispatcher {
       this.#scheduleDispatch(group.id, time.nowMs + pollMs)
       return shares
     }
-    for (const [index, why] of found.missing) {
-      const isPurged = why === 'purged' && levelGate.open(levelFive) === undefined
-      shares.add(index, { end: isPurged ? 'skipped' : 'missed' })
-    }
+    for (const [index, why] of found.missing)
+      shares.add(index, { end: why === 'purged' ? 'skipped' : 'missed' })
     for (const { run, index } of found.slices) {
       const topic = run.topic!
       const job = { topic, attempt, isSuspect, lackedBy }

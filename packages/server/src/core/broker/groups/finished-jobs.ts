@@ -88,8 +88,8 @@ export class FinishedJobs implements LogProjection {
   }
 
   beforeTruncation(end: LogIndex): void {
-    const { commit, groupOperations, levelGate, log, quarantine, queue } = this.needs
-    if (quarantine.isOn || !levelGate.mayOccur('group')) return
+    const { commit, groupOperations, log, quarantine, queue } = this.needs
+    if (quarantine.isOn) return
     groupOperations.flush()
     const done = new Map<string, Interval[]>()
     for (const operation of this.#operationsIn(log.mixedRunsBetween(end + 1, log.last), queue.all())) {

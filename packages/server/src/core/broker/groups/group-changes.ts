@@ -5,7 +5,6 @@ import type { Operation } from './rows.js'
 import type { GroupParts } from './parts.js'
 import type { CountedRange } from '../history/scanning/message-counts.js'
 import type { OperatorAction } from '../common/entry-summary.js'
-import { levelFive } from '../common/level-five.js'
 
 export class GroupChanges {
   constructor(private readonly needs: GroupParts) {}
@@ -27,10 +26,8 @@ export class GroupChanges {
 
   /** Requeues the dead letters that no earlier call has requeued. The answer reports their number. */
   retry(request: number, name: string, by?: string): void {
-    const { outbox, levelGate, commit, messageCounts } = this.needs
+    const { commit, messageCounts } = this.needs
     this.#withGroups(request, name, 'retried', (named) => {
-      const info = levelGate.open(levelFive)
-      if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
       const after = Math.max(...named.map(({ row }) => row.deadUpTo ?? 0))
       const dead = { filter: deadLettersOf({ name }).filter, after, upTo: commit.applied, count: 0 }
       messageCounts.add([dead], () => this.#revive(request, name, named, dead, by))
@@ -60,8 +57,7 @@ export class GroupChanges {
 
   #withGroups(request: number, name: string, done: string, change: (named: readonly Group[]) => void): void {
     const { groups, ownEntries, outbox } = this.needs
-    // Wait for a no-op entry to be applied, so that the groups table is current. The feature level needs no check,
-    // since a group exists only if `group` entries are already allowed.
+    // Wait for a no-op entry to be applied, so that the groups table is current.
     ownEntries.publish('barrier', new Uint8Array(0), () => {
       const named = [...groups.all.values()].filter(({ row }) => row.name === name)
       if (named.length > 0) return change(named)

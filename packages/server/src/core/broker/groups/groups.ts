@@ -19,7 +19,7 @@ import {
   type Refusal,
   type Timestamp,
 } from '@jwp/protocol'
-import { levelSeven, topicAt } from '@jwp/protocol/internal'
+import { topicAt } from '@jwp/protocol/internal'
 import { bodyOf } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 import { mayConcern, skippedTopicsAt } from '../history/loss/skipped-topics.js'
@@ -188,11 +188,11 @@ export class Groups extends GroupRows {
 
   /**
    * Counts the messages of a `skip` entry, lost in a merge, as missed by the groups whose filters may match them.
-   * Below feature level 7 that is every group, since older servers ignore the entry's topics.
+   * For an entry that was logged below feature level 7, that is every group.
    */
   #skipped(index: LogIndex): void {
     const { clusterLevel, log } = this.needs
-    const topics = clusterLevel.inLog >= levelSeven ? skippedTopicsAt(log, index) : undefined
+    const topics = clusterLevel.wasLoggedBelow(7) ? undefined : skippedTopicsAt(log, index)
     const lost = log.skippedAt(index).reduce((sum, [, from, to]) => sum + Math.max(0, to - from + 1), 0)
     for (const group of [...this.all.values()]) {
       const { filter, lifetime } = group.row

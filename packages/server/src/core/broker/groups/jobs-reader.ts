@@ -15,7 +15,6 @@ import type { Group } from './group-rows.js'
 import type { GroupParts } from './parts.js'
 import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'
 import type { HistoryParts } from '../history/parts.js'
-import { levelFive } from '../common/level-five.js'
 
 export interface NextJobs {
   readonly jobs: readonly { readonly index: LogIndex; readonly topic: string }[]
@@ -44,17 +43,14 @@ export function nextJobs(needs: GroupParts, { id, row }: Group, limit: number, i
   const budget = { bytes: searchBytes }
   const jobs: NextJobs['jobs'][number][] = []
   const skipped: LogIndex[] = []
-  // Below feature level 5, older servers could not apply the root's decision to skip a job, so the member's server
-  // skips it instead.
-  const maySkip = needs.clusterLevel.now >= levelFive
   for (let slice; (slice = reader.next(budget, limit - jobs.length));) {
     const { run, index } = slice
     for (let k = 0; k < run.count; k++) {
       const topic = isRevived ? originalTopicOf(needs, run, k) : run.topic!
       const isOver = isRevived
         ? topic === '' || !filterMatches(filter, topic)
-        : maySkip && hasExpired(needs, row, run, k)
-      if (isOver || (maySkip && needs.finishedJobs.has(id, run, index, k))) skipped.push(index + k)
+        : hasExpired(needs, row, run, k)
+      if (isOver || needs.finishedJobs.has(id, run, index, k)) skipped.push(index + k)
       else jobs.push({ index: index + k, topic })
     }
   }

@@ -8,7 +8,6 @@ import {
   type ClientId,
   type Refusal,
 } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import { expandedRules, type AccessRules } from '../acl/access-rules.js'
 import type { PendingEntry } from '../mqtt-sessions/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
@@ -22,7 +21,6 @@ import { Membership, type Worker } from './membership.js'
 import type { ConsumeRequest } from '../common/commands.js'
 import type { GroupParts } from './parts.js'
 import { deadFilterOf, type Leaving } from './rows.js'
-import { levelFive } from '../common/level-five.js'
 
 const maxPerClient = 256
 /** Until the ACLs change, so that a client cannot fill the log by trying names. */
@@ -84,7 +82,7 @@ export class Members implements SessionListener {
    * @returns the membership, or an immediate refusal. A later refusal is passed to `worker.ended`.
    */
   join(client: ClientState, request: ConsumeRequest, worker: Worker): Membership | Refusal {
-    const { groups, groupOperations, levelGate, readingRights } = this.needs
+    const { groups, groupOperations, readingRights } = this.needs
     if (!readingRights.mayUseFilter(client, request.filter)) return forbidden
     // Reserved topics are refused, because their dead letters would be public.
     if (isReservedTopic(request.filter) && !isDeadLetterTopic(request.filter))
@@ -101,11 +99,6 @@ export class Members implements SessionListener {
       return refusal('no-room', `a connection joins at most ${maxPerClient} groups`)
     const whyNot = this.#whyNotJoin(client, request)
     if (whyNot !== undefined) return whyNot
-    // From this level on, messages that are lost in a merge count only for the groups that they match.
-    levelGate.open(levelSeven)
-    const info = levelGate.open('group')
-    if (info !== undefined)
-      return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
     const overQuota = this.#claimQuota(client.member!, groups.idOf(request), this.#serial + 1)
     if (overQuota !== undefined) return refusal('no-room', overQuota)
     const membership = new Membership(
@@ -118,7 +111,7 @@ export class Members implements SessionListener {
     )
     membership.before = groups.all.get(membership.group)?.row
     const consumer = this.#consumerOf(membership)
-    if (consumer !== undefined && levelGate.open(levelFive) === undefined) membership.consumer = consumer
+    if (consumer !== undefined) membership.consumer = consumer
     add(this.#byGroup, membership.group, membership)
     add(this.#byClient, client.id, membership)
     this.#logJoin(membership)

@@ -48,14 +48,12 @@ export interface GroupRow {
   /** The user that created the group. Absent if an earlier release created it. */
   readonly owner?: string | undefined
   /**
-   * The log range (`deadCursor`, `deadUpTo`] contains dead letters that an operator has requeued as jobs. Feature level
-   * 5.
+   * The log range (`deadCursor`, `deadUpTo`] contains dead letters that an operator has requeued as jobs.
    */
   readonly deadCursor?: LogIndex | undefined
   readonly deadUpTo?: LogIndex | undefined
   /**
    * The number of jobs after the group's cursor whose messages the root has found on no server. Used for reports.
-   * Feature level 5.
    */
   readonly missedAhead?: number | undefined
   /**
@@ -81,8 +79,8 @@ export interface MemberRow {
   readonly rules?: readonly SessionRule[] | undefined
   readonly capacity: number
   /**
-   * Identifies the consumer across connections. Its membership with the highest generation holds the jobs. Feature
-   * level 5. An MQTT member has an id per membership, and no generation.
+   * Identifies the consumer across connections. Its membership with the highest generation holds the jobs.
+   * An MQTT member has an id per membership, and no generation.
    */
   readonly consumer?: string | undefined
   readonly generation?: number | undefined
@@ -185,14 +183,14 @@ export type Operation = { readonly group: string } & (
     }
   /** The root deletes a group whose lifetime is over. */
   | { readonly does: 'expire'; readonly term: string }
-  /** The root releases the jobs of a member that has not resumed in time. Feature level 5. */
+  /** The root releases the jobs of a member that has not resumed in time. */
   | { readonly does: 'release'; readonly term: string; readonly key: string }
   /**
    * The root records how many jobs after the group's cursor no server has (`missedAhead`). Ignored if the cursor has
-   * moved meanwhile. Feature level 5.
+   * moved meanwhile.
    */
   | { readonly does: 'survey'; readonly term: string; readonly from: LogIndex; readonly missed: number }
-  /** An operator requeues all dead letters so far. Feature level 5. */
+  /** An operator requeues all dead letters so far. */
   | { readonly does: 'revive' }
   /**
    * Names jobs that the rejoining side of a partition has finished, as a source and intervals of a `JobSet`. It changes

@@ -113,7 +113,7 @@ export class Authentication {
       if (!isAlive()) return
       if (result.type === 'job-failed') return undecided(result.info)
       if (!isRight && !isLast) asked.failed(true)
-      if (!isRight && (isLast || !this.#maySecretsChange)) refused(wrongPassword(username))
+      if (!isRight && isLast) refused(wrongPassword(username))
       else if (!isRight) this.#askLog(asked, user)
       else if (user.ban !== undefined) refused(banned(user))
       else
@@ -124,10 +124,6 @@ export class Authentication {
         })
     }
     this.needs.jobs.checkSecret(asked, user, checked, isProven)
-  }
-
-  get #maySecretsChange(): boolean {
-    return this.needs.levelGate.mayOccur('account')
   }
 
   /** Catches up with the log before rejecting a password, which may have just been changed on another server. */

@@ -35,8 +35,6 @@ export type JobEffect =
       readonly secret: string
       readonly salt: string
       readonly verifier: string
-      /** The client's ticket. One issued by release 2d5258b8 may save hashing the password; any other is ignored. */
-      readonly ticket?: string | undefined
       /** The client's ticket or the fast hash has proved that the secret is right. The job only yields a new ticket. */
       readonly isProven?: boolean
     }
@@ -76,7 +74,7 @@ export class Jobs {
    * so the limit on guesses holds however many arrive at once.
    */
   checkSecret(
-    { secret, ticket }: { readonly secret: string; readonly ticket?: string | undefined },
+    { secret }: { readonly secret: string },
     { salt, verifier }: { salt: string; verifier: string },
     done: (result: JobResult) => void,
     isProven = false,
@@ -93,7 +91,6 @@ export class Jobs {
       type: 'check-secret',
       job,
       secret,
-      ticket,
       isProven: isProven || isFast,
       salt,
       verifier,

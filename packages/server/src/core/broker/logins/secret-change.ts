@@ -47,15 +47,13 @@ export class SecretChange {
     given: string | undefined,
     newSecret: string,
   ): ClientEvent | undefined {
-    const { loginGuard, levelGate } = this.needs
+    const { loginGuard } = this.needs
     const { username, secret = '', verifier } = member
     if (verifier === undefined) return notChanged('external-accounts', keptElsewhere(username))
     const wait = loginGuard.whyNot(client, username, given)
     if (wait !== undefined) return notChanged('unavailable', wait)
     const whyInvalid = whyNoSecret(newSecret)
     if (whyInvalid !== undefined) return notChanged('bad-password', whyInvalid)
-    const levelTooLow = levelGate.whyNot('account')
-    if (levelTooLow !== undefined) return notChanged('unavailable', levelTooLow)
     if (given !== undefined && equalInConstantTime(given, secret)) return undefined
     loginGuard.failed(client, username, true, given)
     this.needs.outbox.refused(client, {
@@ -71,9 +69,7 @@ export class SecretChange {
     secret: string,
     { salt, verifier, ticket }: Extract<JobResult, { type: 'secret-hashed' }>,
   ): void {
-    const { levelGate, ownEntries, amendments, decisions } = this.needs
-    const whyNot = levelGate.open('account')
-    if (whyNot !== undefined) return this.#decided(client, notChanged('unavailable', whyNot))
+    const { ownEntries, amendments, decisions } = this.needs
     const member = client.member!
     const { username } = member
     const account = member.account!

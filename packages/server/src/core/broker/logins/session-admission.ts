@@ -4,7 +4,6 @@
  */
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
-import { levelFive } from '../common/level-five.js'
 import { lacksAny, onlyReliable, openBacklog } from '../delivery/stored-backlog.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 import { AbsentSessions, type AbsentSessionsNeeds } from '../mqtt-sessions/absent-sessions.js'
@@ -32,10 +31,6 @@ export class SessionAdmission {
     this.#absent = new AbsentSessions(needs)
   }
 
-  whyUnavailable(): string | undefined {
-    return this.needs.levelGate.open('session')
-  }
-
   /**
    * A new value that orders this connection among the session's others: higher than both `previous` and that of its
    * latest known connection.
@@ -53,11 +48,9 @@ export class SessionAdmission {
    * clock, since log time can jump ahead.
    */
   keepsResends(key: string): boolean {
-    const { persistent, storedHistory, levelGate } = this.needs
+    const { persistent, storedHistory } = this.needs
     const { resendsUntil = 0 } = persistent.sessions.get(key) ?? {}
-    return (
-      resendsUntil > storedHistory.ages.olderThan(keepResendsMs) && levelGate.open(levelFive) === undefined
-    )
+    return resendsUntil > storedHistory.ages.olderThan(keepResendsMs)
   }
 
   /**

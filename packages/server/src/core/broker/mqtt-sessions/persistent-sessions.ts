@@ -16,7 +16,7 @@ import {
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
-import { hasMetaMember, levelSeven, publisherAt, timestampAt, uniformEnd } from '@jwp/protocol/internal'
+import { hasMetaMember, publisherAt, timestampAt, uniformEnd } from '@jwp/protocol/internal'
 import type { Restart } from '../../replication/services.js'
 import { bodyOf, defined } from '../common/keyed-table.js'
 import type { ConnectionListener } from '../common/connection-change.js'
@@ -134,19 +134,20 @@ export class PersistentSessions extends SessionRows {
 
   /**
    * Detects duplicates and cancelled wills. In each series of messages with the same publisher, topic and retain flag,
-   * only the first is checked: a will or a possible duplicate is published so that it begins a series. From feature
-   * level 7, a QoS 1 message need not, so all messages are checked while any session may have resent some.
+   * only the first is checked: a will or a possible duplicate is published so that it begins a series. A QoS 1
+   * message need not, so all messages are checked while any session may have resent some.
    */
   applyActivities(run: LogRun, first: LogIndex): void {
     this.superseded?.published(run)
-    const checksAll = this.expectsResends && this.#isLevelSeven
+    const checksAll = this.expectsResends && !this.#isOldEntry
     for (let k = 0; k < run.count; k = checksAll ? k + 1 : uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
         this.voids.add(first + k)
   }
 
-  get #isLevelSeven(): boolean {
-    return this.needs.clusterLevel.inLog >= levelSeven
+  /** Below feature level 7, QoS 1 resends began a series, and only those of resumed sessions were recorded. */
+  get #isOldEntry(): boolean {
+    return this.needs.clusterLevel.wasLoggedBelow(7)
   }
 
   #mayBeVoid(bytes: Uint8Array, start: number): boolean {
@@ -300,7 +301,7 @@ export class PersistentSessions extends SessionRows {
     if (resumed === undefined) this.deleteAll(index, key, 'p', 'a', 's', 'f', 'i')
     else this.#detach(index, key)
     // Clients such as MQTT.js resend their messages into a clean session too.
-    const resender = this.#isLevelSeven ? before : resumed
+    const resender = this.#isOldEntry ? resumed : before
     const mayBeLate = resender !== undefined && (wasConnected || resender.previous !== undefined)
     const resendsUntil = mayBeLate ? entry.timestamp + resendTicks : resender?.resendsUntil
     const keepsResends =
@@ -519,9 +520,9 @@ export class PersistentSessions extends SessionRows {
     isMarked: boolean,
   ): boolean {
     const row = this.sessions.get(key)
-    const isLevelSeven = this.#isLevelSeven
-    if (row === undefined || (stamp < row.createdBy && !isLevelSeven)) return true
-    const mayBeResend = isMarked && isLevelSeven
+    const isOldEntry = this.#isOldEntry
+    if (row === undefined || (stamp < row.createdBy && isOldEntry)) return true
+    const mayBeResend = isMarked && !isOldEntry
     if (stamp >= row.stamp) {
       const isRecorded = (mayBeResend ? 0 : timestamp) < (row.resendsUntil ?? 0)
       if (stamp === row.stamp && isRecorded && this.sizeOf(key) < maxResends)
@@ -535,7 +536,7 @@ export class PersistentSessions extends SessionRows {
     if (resentBy <= stamp) return true
     // Each resend cancels only one late original, since another may have had the same packet id and payload.
     this.set(index, key, ['r', unused], undefined)
-    if (isLevelSeven) this.set(index, key, ['r', used], resentBy)
+    if (!isOldEntry) this.set(index, key, ['r', used], resentBy)
     return false
   }
 

@@ -4,7 +4,6 @@
  * all in the log again, it logs that as a `move` operation.
  */
 import { noPublisher, type EntryRun, type LogEntry, type LogIndex, type PublisherId } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import type { LogProjection } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
 import { TopicTree } from '../common/topic-tree.js'
@@ -70,9 +69,9 @@ export class ProgressMerge implements LogProjection {
   }
 
   beforeTruncation(end: LogIndex): void {
-    const { commit, levelGate, log, sessionOperations, time } = this.needs
+    const { commit, log, sessionOperations, time } = this.needs
     for (const branch of this.#branches) branch.end = Math.min(branch.end, end)
-    if (end >= log.last || !levelGate.mayOccur('session') || levelGate.needsOperator(levelSeven)) return
+    if (end >= log.last) return
     if (commit.applied <= end && log.activitiesBetween(end, log.last) === 0) return
     sessionOperations.flush()
     const unapplied = this.#unapplied()
@@ -107,7 +106,7 @@ export class ProgressMerge implements LogProjection {
     if (this.#branches.length === 0) return
     const merged = this.#branches.filter((branch) => this.#isMerged(branch))
     this.#branches = this.#branches.filter((branch) => !merged.includes(branch))
-    for (const branch of merged) if (this.needs.levelGate.open(levelSeven) === undefined) this.#log(branch)
+    for (const branch of merged) this.#log(branch)
   }
 
   /** The `session` entries that the table lacks: those at the end of the log, and those queued directly after them. */

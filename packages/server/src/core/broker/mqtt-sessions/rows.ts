@@ -34,7 +34,7 @@ export interface SessionRow {
   readonly expiryMs: number
   /** When the last connection ended. Absent while connected. */
   readonly endedAt?: Timestamp | undefined
-  /** With `endedAt`: why the connection has ended, for operators. Older servers ignore it. */
+  /** With `endedAt`: why the connection has ended, for operators. */
   readonly reason?: string | undefined
   /**
    * The `stamp` (ordered connection id) of the previous connection. It is cleared when that connection logs its final
@@ -75,7 +75,7 @@ export const isSameRow = (a: SubscriptionRow | undefined, b: SubscriptionRow): b
   a.noLocal === b.noLocal &&
   a.retainAsPublished === b.retainAsPublished
 
-/** A subscription that was replaced or ended before its messages had been delivered. Feature level 5. */
+/** A subscription that was replaced or ended before its messages had been delivered. */
 export interface FormerRow extends SubscriptionRow {
   readonly filter: string
   /** The subscription matches messages up to this index. */
@@ -86,7 +86,7 @@ export const formerName = ({ until, filter }: FormerRow): string => `${until}/${
 
 /** A message that has a packet id. */
 export interface Assignment {
-  /** The packet id, or 0 for a retained message (feature level 5) or a copy (level 7) that has not been sent yet. */
+  /** The packet id, or 0 for a retained message or a copy that has not been sent yet. */
   readonly id: number
   readonly index: LogIndex
   /** `received`: the client has the QoS 2 message, and only its packet id remains to be released. */
@@ -98,8 +98,8 @@ export interface Assignment {
    */
   readonly retained?: string | undefined
   /**
-   * For a retained message, the identifier of the subscription that requested it (feature level 5). Otherwise it marks
-   * one of several copies of a message, and is 0 for the copy without an identifier (level 7).
+   * For a retained message, the identifier of the subscription that requested it. Otherwise it marks
+   * one of several copies of a message, and is 0 for the copy without an identifier.
    */
   readonly identifier?: number | undefined
   /**
@@ -113,19 +113,18 @@ export interface Assignment {
 export interface ProgressRow {
   /** Everything up to here is acknowledged. */
   readonly mark: LogIndex
-  /** The acknowledged messages after `mark`. From feature level 6, those up to `sentUpTo` may be omitted. */
+  /** The acknowledged messages after `mark`. Those up to `sentUpTo` may be omitted. */
   readonly acknowledged: readonly LogIndex[]
   readonly assigned: readonly Assignment[]
-  /** Of the messages up to this index, the session still needs only those in `assigned`. Feature level 5. */
+  /** Of the messages up to this index, the session still needs only those in `assigned`. */
   readonly sentUpTo?: LogIndex | undefined
   /**
    * The session is connected, and uses its server's shared acknowledged position where that is higher than `mark`.
-   * Feature level 6.
    */
   readonly follows?: boolean | undefined
 }
 
-/** Acknowledged messages that a merge has moved beyond the session's mark. Feature level 7. */
+/** Acknowledged messages that a merge has moved beyond the session's mark. */
 export interface MovedRow {
   readonly ranges: readonly NumberRange[]
   /** They all lie at or before this index, so the row is deleted when the mark reaches it. */
@@ -180,7 +179,7 @@ export interface WillAuthor {
 interface Again {
   /**
    * The change was lost in a merge, perhaps with its connection's `connect`. So it applies unless the session has had a
-   * later connection. Feature level 7.
+   * later connection.
    */
   readonly isAgain?: boolean | undefined
 }
@@ -194,11 +193,11 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly does: 'connect'
       readonly isClean: boolean
       readonly will?: WillRow | undefined
-      /** Restores a connection that the root has declared lost, but that is still open. Feature level 5. */
+      /** Restores a connection that the root has declared lost, but that is still open. */
       readonly isAgain?: boolean | undefined
       /**
        * Keep the session's records for deduplicating resent messages. They are still recent, even if a jump in the
-       * log's timestamps makes them look old. Feature level 5.
+       * log's timestamps makes them look old.
        */
       readonly keepsResends?: boolean | undefined
     } & Pick<SessionRow, 'clientId' | 'expiryMs' | 'username'>)
@@ -209,11 +208,10 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
     } & SubscriptionOptions & {
         /**
          * If this replaces a subscription with the same filter, the old one still applies to messages up to `at`.
-         * Feature level 5.
          */
         readonly keepsFormer?: boolean | undefined
       } & Again)
-  /** If `at` is given, the subscription still applies up to that position. Feature level 5. */
+  /** If `at` is given, the subscription still applies up to that position. */
   | ({ readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined } & Again)
   | { readonly does: 'release'; readonly id: number }
   /** Records delivery progress. The indexes refer to the log that ends at `at`. */
@@ -221,12 +219,11 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly does: 'progress'
       readonly at: LogPosition
       /**
-       * Also delete the ended or replaced subscriptions whose messages are all acknowledged (`deliveredTest`). Feature
-       * level 6.
+       * Also delete the ended or replaced subscriptions whose messages are all acknowledged (`deliveredTest`).
        */
       readonly dropsFormer?: boolean | undefined
     } & ProgressRow)
-  /** Restates the progress that a merge has truncated. The indexes refer to the log that ends at `at`. Feature level 7. */
+  /** Restates the progress that a merge has truncated. The indexes refer to the log that ends at `at`. */
   | {
       readonly does: 'move'
       readonly at: LogPosition
@@ -240,7 +237,7 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly does: 'end'
       readonly expiryMs: number
       readonly keepsWill: boolean
-      /** The client may never have got its CONNACK. Older releases neither write nor read this. */
+      /** The client may never have got its CONNACK. */
       readonly isUnanswered?: boolean | undefined
       readonly reason?: string | undefined
     }
@@ -254,7 +251,6 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
   | { readonly does: 'alive' }
   /**
    * The shared acknowledged position of the publishing server's sessions that have `follows` set. `key` is empty.
-   * Feature level 6.
    */
   | { readonly does: 'watermark'; readonly mark: LogIndex; readonly at: LogPosition }
 )

@@ -22,7 +22,7 @@ interface Parts {
   readonly s: rows.SubscriptionRow
   /**
    * Subscriptions that were ended or replaced, but still apply to older, undelivered messages. Keyed by the last log
-   * index that they cover, and their filter. Feature level 5.
+   * index that they cover, and their filter.
    */
   readonly f: rows.FormerRow
   /** Incoming QoS 2 messages that are not released yet, by packet id. */
@@ -35,7 +35,7 @@ interface Parts {
   readonly g: number
   /**
    * The acknowledged position that each server's up-to-date sessions share, present while any uses it. Stored under the
-   * empty session key. Feature level 6.
+   * empty session key.
    */
   readonly m: LogIndex
 }

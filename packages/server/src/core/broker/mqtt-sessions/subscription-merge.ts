@@ -3,7 +3,6 @@
  * changes. A client would otherwise resume its session without a filter that it was granted, and not be told.
  */
 import type { LogPosition } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import type { LogProjection, Restart } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
 import type { OperationBatcher } from './operation-batcher.js'
@@ -41,15 +40,14 @@ export class SubscriptionMerge implements LogProjection {
   }
 
   endRestart(): void {
-    const { levelGate, ownEntries } = this.needs
+    const { ownEntries } = this.needs
     const operations = [...this.#sessions].flatMap(([key, session]) => [...this.#changesOf(key, session)])
     this.#sessions = new Map()
     if (operations.length === 0) return
-    const again = levelGate.open(levelSeven) === undefined && { isAgain: true }
     for (let k = 0; k < operations.length; k += maxOperationsPerEntry)
       ownEntries.publishJson(
         'session',
-        operations.slice(k, k + maxOperationsPerEntry).map((operation) => ({ ...operation, ...again })),
+        operations.slice(k, k + maxOperationsPerEntry).map((operation) => ({ ...operation, isAgain: true })),
       )
   }
 

@@ -1,10 +1,9 @@
 /** Accounts that operators add, one or many at a time. A request is answered once its entries are applied here. */
 import { anonymous, maxUsernameBytes, utf8Length, type LogIndex, type RegisterBody } from '@jwp/protocol'
-import { levelSeven, maxSlowHashes } from '@jwp/protocol/internal'
-import { externalAccountId, keptElsewhere } from '../accounts/external-user.js'
+import { maxSlowHashes } from '@jwp/protocol/internal'
+import { externalAccountId } from '../accounts/external-user.js'
 import { whyNoName, whyNoSecret } from '../accounts/name-rules.js'
 import type { OperatorAction } from '../common/entry-summary.js'
-import { levelFive } from '../common/level-five.js'
 import type { Logins } from '../logins/create-logins.js'
 import { queueLimitEntries } from '../publishing/backpressure.js'
 import { hashNewSecrets, type NewSecret, type StoredSecret } from './new-secrets.js'
@@ -29,11 +28,6 @@ export class AccountAdditions {
   get room(): number {
     const { quotas, directory } = this.needs
     return Math.max(0, quotas.users.limit - directory.size)
-  }
-
-  /** Whether random passwords get the fast hash. */
-  get hasFastHash(): boolean {
-    return this.needs.levelGate.whyNot(levelSeven) === undefined
   }
 
   standingOf({ username, secret }: NewAccount): Standing {
@@ -76,10 +70,10 @@ export class AccountAdditions {
   }
 
   #whyNoBatch(accounts: readonly NewAccount[]): string | undefined {
-    const { hasFastHash, room } = this
+    const { room } = this
     if (new Set(accounts.map(({ username }) => username)).size < accounts.length)
       return 'a name is listed twice'
-    if (accounts.filter(({ randomSalt }) => !hasFastHash || randomSalt === undefined).length > maxSlowHashes)
+    if (accounts.filter(({ randomSalt }) => randomSalt === undefined).length > maxSlowHashes)
       return `at most ${maxSlowHashes} passwords per request may need scrypt`
     if (accounts.length > room)
       return `the limit on registered users (--quota-memory) leaves room for ${room}`
@@ -87,10 +81,7 @@ export class AccountAdditions {
   }
 
   #publish(request: number, accounts: readonly RegisterBody[], by: string): void {
-    const { directory, levelGate, ownEntries, registration } = this.needs
-    const external = accounts.find(({ username }) => directory.find(username)?.account === externalAccountId)
-    const tooOld = external && levelGate.open(levelFive)
-    if (tooOld !== undefined) return this.#refuse(request, `${keptElsewhere(external!.username)}: ${tooOld}`)
+    const { directory, ownEntries, registration } = this.needs
     // A registration entry does not name its operator, so an extra no-op entry records that for the audit log. A batch
     // gets a single one, or it would push all other changes out of that log.
     ownEntries.publishJson('barrier', { by, says: summaryOf(accounts) } satisfies OperatorAction)

@@ -17,7 +17,6 @@ import {
   externalUser,
   type AccountOwner,
 } from '../accounts/external-user.js'
-import { levelFive } from '../common/level-five.js'
 import type { Logins } from '../logins/create-logins.js'
 import type { AccountAdditions } from './account-additions.js'
 import { hashNewSecrets, type NewSecret } from './new-secrets.js'
@@ -43,9 +42,7 @@ export class AccountChanges {
     const { username } = change
     if (change.does === 'add') return this.needs.accountAdditions.add(request, [change], change.by)
     const user = this.needs.directory.find(username) ?? this.#withoutAccount(change)
-    const whyNot =
-      this.needs.levelGate.whyNot('account') ??
-      (user === undefined ? `${username} is not registered` : this.#whyNot(user, change))
+    const whyNot = user === undefined ? `${username} is not registered` : this.#whyNot(user, change)
     if (whyNot !== undefined) this.#refuse(request, whyNot)
     else if ('secret' in change) this.#setSecret(request, user!, change)
     else this.#publish(request, user!, change.by, this.#actionOf(user!, change))
@@ -127,9 +124,7 @@ export class AccountChanges {
   }
 
   #publish(request: number, user: AccountOwner, by: string, action: AccountDeed): void {
-    const { levelGate, ownEntries, outbox } = this.needs
-    const whyNot = levelGate.open('account')
-    if (whyNot !== undefined) return this.#refuse(request, whyNot)
+    const { ownEntries, outbox } = this.needs
     this.#changeBanOfName(user, action)
     const body: AccountBody = { username: user.username, account: user.account, by, ...action }
     ownEntries.publishJson('account', body, (index: LogIndex) => {
@@ -140,19 +135,16 @@ export class AccountChanges {
   }
 
   /**
-   * Mirrors an account's ban onto its user name, so that the ban survives the account's deletion. Older servers would
-   * not lift the name's ban along with the account's, so while the cluster has any, the name is banned only at
-   * deletion. The extra entry names no operator, so the audit log shows a single change.
+   * Mirrors an account's ban onto its user name, so that the ban survives the account's deletion. The extra entry
+   * names no operator, so the audit log shows a single change.
    */
   #changeBanOfName({ username, account, ban: before }: AccountOwner, action: AccountDeed): void {
-    const { amendments, levelGate, ownEntries } = this.needs
+    const { amendments, ownEntries } = this.needs
     const ban = action.does === 'ban' ? action.ban : action.does === 'delete' ? before : undefined
     if (ban === undefined || account === externalAccountId) return
     const name = externalUser(username, amendments)
     const isNeeded =
-      action.does === 'delete'
-        ? name.ban === undefined
-        : name.ban !== undefined || (ban.isBanned && !levelGate.needsOperator(levelFive))
+      action.does === 'delete' ? name.ban === undefined : name.ban !== undefined || ban.isBanned
     if (!isNeeded) return
     const knows = this.#rowOf(name)?.ban?.knows ?? []
     ownEntries.publishJson('account', {

@@ -47,9 +47,6 @@ export class ClientActions {
     payload,
     isRetained,
   }: Extract<ClientAction, { does: 'publish' }>): OperatorAction | string {
-    // Servers from before MQTT cannot read a raw payload.
-    const tooOld = this.needs.levelGate.open('session')
-    if (tooOld !== undefined) return tooOld
     try {
       this.needs.publishing.publishAsOperator(
         { username: anonymous },

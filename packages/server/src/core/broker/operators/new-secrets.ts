@@ -1,6 +1,5 @@
 /** Hashes the passwords that operators set. */
 import type { RegisterBody } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import { fastSaltOf, fastVerifierOf } from '../accounts/fast-hash.js'
 import type { Logins } from '../logins/create-logins.js'
 import { whyNoHash } from '../logins/jobs.js'
@@ -17,19 +16,18 @@ export type StoredSecret = Pick<RegisterBody, 'salt' | 'verifier'>
 const hashesAtOnce = 4
 
 /**
- * Random passwords get the fast hash at once, unless the cluster may still have servers that cannot verify it. All
- * others go to the shell for scrypt.
+ * Random passwords get the fast hash at once. All others go to the shell for scrypt.
  * @param done called once, with the hashes in order, or with the reason why one has failed
  */
 export function hashNewSecrets(
-  { jobs, levelGate, platform }: Pick<Logins, 'jobs' | 'levelGate' | 'platform'>,
+  { jobs, platform }: Pick<Logins, 'jobs' | 'platform'>,
   secrets: readonly NewSecret[],
   done: (hashed: readonly StoredSecret[] | string) => void,
 ): void {
   const hashed: StoredSecret[] = []
   const slow: number[] = []
   for (const [k, { secret, randomSalt }] of secrets.entries())
-    if (randomSalt !== undefined && levelGate.open(levelSeven) === undefined) {
+    if (randomSalt !== undefined) {
       const salt = fastSaltOf(randomSalt)
       hashed[k] = { salt, verifier: fastVerifierOf(platform, secret, salt) }
     } else slow.push(k)

@@ -19,15 +19,12 @@ import type { AgeMark } from '../history/values/message-ages.js'
 import type { Chunk } from '../history/values/chunk-store.js'
 import { OperationRedaction, type OperationRedactionNeeds } from './operation-redaction.js'
 
-export interface RedactionNeeds
-  extends OperationRedactionNeeds, Pick<StorageParts, 'storedHistory' | 'clusterLevel'> {
+export interface RedactionNeeds extends OperationRedactionNeeds, Pick<StorageParts, 'storedHistory'> {
   readonly history: Pick<History, 'agesForCopy'>
   readonly purges: Pick<Purges, 'frozen' | 'rows'>
   readonly retained: Pick<Retained, 'matching'>
 }
 
-/** Releases below this feature level cannot restore a backup with history. */
-const levelOfHistory = 3
 const space = 0x20
 
 export class Redaction {
@@ -48,8 +45,8 @@ export class Redaction {
   readonly #retained = new Map<string | undefined, Timestamp>()
 
   constructor(private readonly needs: RedactionNeeds) {
-    const { storedHistory, clusterLevel, history, purges, retained } = needs
-    this.needsState = clusterLevel.inLog >= levelOfHistory && history.agesForCopy !== undefined
+    const { storedHistory, history, purges, retained } = needs
+    this.needsState = history.agesForCopy !== undefined
     this.#ages = storedHistory.ages.marks
     this.#purges = purges.frozen()
     this.#operations = new OperationRedaction(needs, this.#purges)

@@ -42,12 +42,10 @@ export class Removals {
    * @param by the operator, for the audit log
    */
   make(request: number, removal: Removal, by: string): void {
-    const { ownEntries, levelGate, outbox } = this.needs
+    const { ownEntries } = this.needs
     // Wait for a no-op entry to be applied, so that the local tables are up to date.
     ownEntries.publish('barrier', new Uint8Array(0), (index) => {
       const plan = this.#planOf(removal)
-      const info = plan.items.length === 0 ? undefined : levelGate.open(plan.kind)
-      if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
       const action: OperatorAction = { by, says: `${summaryOf(removal)}: ${plan.items.length} removed` }
       if (plan.items.length > 0) ownEntries.publishJson('barrier', action)
       this.#step(request, plan, 0, index)

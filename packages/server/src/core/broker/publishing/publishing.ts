@@ -4,7 +4,7 @@
  */
 import { anonymous, answerTopicOf, maxTopicBytes, refusal, toBase64, whyNoTopic } from '@jwp/protocol'
 import type { ActivityLines, MessageMeta, Refusal, RetainMark, TopicStretch } from '@jwp/protocol'
-import { decodeProperties, encodeProperties, levelSeven, type StoredProperties } from '@jwp/protocol/internal'
+import { decodeProperties, encodeProperties, type StoredProperties } from '@jwp/protocol/internal'
 import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import { isAllowedByLogin } from '../acl/access-rules.js'
 import { mayDirectReply } from '../acl/reply-rights.js'
@@ -186,31 +186,17 @@ export class Publishing {
     if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
     const meta = this.#metaOf(member, message, replyAddress)
     const body = isRaw
-      ? (codec.buildRaw(member, payload, meta ?? {}) ?? this.#buildLarge(member, payload, meta ?? {}))
+      ? (codec.buildRaw(member, payload, meta ?? {}) ?? codec.buildLarge(member, payload, meta ?? {}))
       : codec.buildWithMeta(member, payload, meta)
     if (body === undefined)
       throw new RefusedMessage(`a payload of ${payload.length} bytes is too large to store`, 'malformed')
     return { body, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
   }
 
-  /**
-   * Builds a body that is longer than a line. A server below feature level 7 would reject the snapshots that hold it.
-   * @throws RefusedMessage
-   */
-  #buildLarge(member: Member, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
-    const { codec, levelGate } = this.needs
-    const whyNot = levelGate.open(levelSeven)
-    if (whyNot === undefined) return codec.buildLarge(member, payload, meta)
-    const info = `a payload of ${payload.length} bytes is too large to store: ${whyNot}`
-    throw new RefusedMessage(info, 'malformed')
-  }
-
   /** The MQTT 5 response topic and correlation data that let an MQTT responder answer a JWP client's request. */
   #replyAddressOf(client: ClientState, { timeoutMs }: Message, id?: number): StoredProperties | undefined {
-    const { levelGate, platform } = this.needs
+    const { platform } = this.needs
     if (timeoutMs === undefined || id === undefined || !isNumbering(client)) return undefined
-    // A cluster whose feature level predates MQTT has no MQTT responders, and may have servers that do not know `meta`.
-    if (levelGate.needsOperator('session')) return undefined
     return {
       responseTopic: answerTopicOf(client.session!.publisher, id),
       // The response topic already identifies the request. Set Correlation Data anyway, since many MQTT responders copy
@@ -287,18 +273,15 @@ export class Publishing {
   }
 
   /**
-   * Queues a message for the log. Servers check only the first message of a batch for being a will or a duplicate, so
-   * such a message is preceded by a no-op entry, which starts a new batch. From feature level 7, a QoS 1 message needs
-   * none.
+   * Queues a message for the log. A will or a QoS 2 message is preceded by a no-op entry, which starts a new batch,
+   * because servers check only the first message of a batch for being one.
    *
-   * A will or a QoS 2 message gets the no-op even if it would start a batch anyway. It changes the session table, and
-   * servers skip the work for that in a turn that applies only messages.
+   * It gets the no-op even if it would start a batch anyway. It changes the session table, and servers skip the work for
+   * that in a turn that applies only messages.
    */
   #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
-    const { levelGate, ownEntries, turnChanges } = this.needs
-    const isRecorded = meta === 'will' || meta?.stamp !== undefined
-    const mustBeFirst = !isRecorded && meta?.origin?.length === 3 && levelGate.open(levelSeven) !== undefined
-    if (isRecorded || (mustBeFirst && ownEntries.mayContinueRun(message.topic))) {
+    const { ownEntries, turnChanges } = this.needs
+    if (meta === 'will' || meta?.stamp !== undefined) {
       turnChanges.note()
       ownEntries.publish('barrier', new Uint8Array(0))
     }

@@ -1,7 +1,7 @@
 /**
  * A cutoff records which messages had already expired when a retention policy changed. The log or a backlog may still
  * hold those messages, and a longer limit must not make them readable again. Message ages are measured locally, so the
- * server that makes the change puts the cutoffs in its log entry. Older servers ignore these fields.
+ * server that makes the change puts the cutoffs in its log entry.
  */
 import {
   count,

@@ -14,10 +14,10 @@ type OutdatedNeeds = CommonParts & { readonly retained: Pick<Retained, 'of'> }
  * subscribers would read that as a deletion.
  */
 export function clearOutdated(needs: OutdatedNeeds, topic: string): void {
-  const { retained, levelGate, ownEntries, turnChanges, platform } = needs
+  const { retained, ownEntries, turnChanges, platform } = needs
   const clearBefore = (index: LogIndex): void => {
     const row = retained.of(topic)
-    if (row === undefined || row.index >= index || levelGate.open('retained') !== undefined) return
+    if (row === undefined || row.index >= index) return
     ownEntries.publish('retained', encodeClearOf(row, platform))
   }
   turnChanges.note()

@@ -1,5 +1,6 @@
 /** When retained messages were cleared, so that a merge can tell whether a clear or a concurrent value is newer. */
 import { count, maybe, pair, record, text, type LogIndex, type Timestamp } from '@jwp/protocol'
+import type { LoggedLevel } from '../../replication/services.js'
 import { defined, KeyedTable, keyedTable } from '../common/keyed-table.js'
 
 /** An MQTT session's key, and the id of one of its connections. Later connections have higher ids. */
@@ -8,7 +9,7 @@ export type Source = readonly [session: string, stamp: number]
 export interface Clear {
   readonly timestamp: Timestamp
   readonly index: LogIndex
-  /** The MQTT connection that cleared the topic. Feature level 5. */
+  /** The MQTT connection that cleared the topic. */
   readonly source?: Source | undefined
 }
 
@@ -22,11 +23,8 @@ const keptClears = 10_000
 
 /** The most recent clears, by topic. */
 export class RetainedClears extends KeyedTable<Clear> {
-  readonly #level: { readonly inLog: number }
-
-  constructor({ clusterLevel }: { readonly clusterLevel: { readonly inLog: number } }) {
+  constructor(private readonly needs: { readonly clusterLevel: LoggedLevel }) {
     super(clearsTable)
-    this.#level = clusterLevel
   }
 
   apply(): void {
@@ -34,7 +32,7 @@ export class RetainedClears extends KeyedTable<Clear> {
   }
 
   cleared(index: LogIndex, topic: string, timestamp: Timestamp, source?: Source): void {
-    if (this.#level.inLog < 3) return
+    if (this.needs.clusterLevel.wasLoggedBelow(3)) return
     this.put(index, topic, defined({ timestamp, index, source }))
     this.keepNewest(index, keptClears, (clear) => clear.index)
   }

@@ -27,15 +27,14 @@ export class RetainedExpiry {
   constructor(private readonly needs: RetainedExpiryNeeds) {}
 
   tick(): void {
-    const { time, retained, storedHistory, wallClock, levelGate, ownEntries, platform } = this.needs
+    const { time, retained, storedHistory, wallClock, ownEntries, platform } = this.needs
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     this.#nextMs = time.nowMs + Math.max(checkEveryMs, retained.expiring.size / rowsPerMs)
-    if (levelGate.needsOperator('retained')) return
     let clears = 0
     for (const [{ topic, timestamp }, lifetimeMs] of retained.expiring) {
       if (unixMsOfTimestamp(timestamp) + lifetimeMs > wallClock.hybridMs) continue
       if (timestamp > storedHistory.ages.olderThan(lifetimeMs)) continue
-      if (clears++ === maxClears || levelGate.open('retained') !== undefined) break
+      if (clears++ === maxClears) break
       this.#isInFlight = true
       ownEntries.publish('retained', encodeClearOf({ topic, timestamp }, platform))
     }

@@ -15,7 +15,7 @@ import type { CommonParts } from '../common/parts.js'
 
 const batchEntries = 1_024
 
-export interface RetainedMergeNeeds extends Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'> {
+export interface RetainedMergeNeeds extends Pick<CommonParts, 'ownEntries' | 'platform'> {
   readonly mergeScreen: { forbids(change: RetainedChange): boolean }
 }
 
@@ -28,15 +28,11 @@ export class RetainedMerge {
    * same ones.
    */
   keep(table: UnmergedChanges): void {
-    const { levelGate, ownEntries, platform } = this.needs
+    const { ownEntries, platform } = this.needs
     if (!table.hasUnmerged) return
-    if (levelGate.needsOperator('retained')) {
-      while (table.takeUnmerged() !== undefined);
-      return
-    }
     ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (let k = 0, bytes = 0; k < batchEntries && bytes < maxBatchBytes; k++) {
-        if (!table.hasUnmerged || levelGate.open('retained') !== undefined) break
+        if (!table.hasUnmerged) break
         const change = table.takeUnmerged()!
         if (this.needs.mergeScreen.forbids(change)) continue
         const body = encodeChange(change, platform)

@@ -54,13 +54,13 @@ import type { RetainedChange } from '../common/retained-change.js'
 import { decodeChange } from './retained-merge.js'
 import { bloomKeysOf, TopicBloomFilter } from '../common/topic-bloom-filter.js'
 import { TopicTree, type Visited } from '../common/topic-tree.js'
-import { levelFive } from '../common/level-five.js'
+import type { LoggedLevel } from '../../replication/services.js'
 
 export interface RetainedNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
   readonly persistent: { readonly voids: Pick<Voids, 'has'> }
   readonly purges: Pick<Purges, 'upTo'>
-  readonly clusterLevel: { readonly inLog: number }
+  readonly clusterLevel: LoggedLevel
   readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
   /** Notified when a room member's row is added (1) or removed (-1). */
   readonly memberRows: { count(row: RetainedRow, sign: 1 | -1): void }
@@ -435,7 +435,7 @@ export class Retained implements TableProjection {
 
   #sourceOf(body: Uint8Array): Source | undefined {
     const { session, origin, stamp = origin?.[0] } = metaOf(body, this.needs.platform)
-    if (session === undefined || stamp === undefined || this.needs.clusterLevel.inLog < levelFive)
+    if (session === undefined || stamp === undefined || this.needs.clusterLevel.wasLoggedBelow(5))
       return undefined
     return [session, stamp]
   }

@@ -11,7 +11,6 @@ import {
   type PurgeBody,
   type Tombstone,
 } from '@jwp/protocol'
-import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
 import type { Policies } from './policies.js'
 import { limitsOf } from './policy-index.js'
@@ -40,15 +39,10 @@ export class RetentionChanges {
 
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: RetentionChange): void {
-    const { levelGate } = this.needs
-    // Servers below feature level 6 would drop an entry with the filter `$sys/clients` as malformed.
-    const feature = change.filter === clientsTopic ? levelSix : change.does === 'purge' ? 'purge' : 'policy'
-    const refusal = levelGate.whyNot(feature)
-    if (refusal !== undefined) return this.#refuse(request, refusal)
     // Wait for a no-op entry to be applied. That brings the tables up to date, and a purge removes messages up to its
     // timestamp.
     this.#afterBarrier((index) => {
-      const whyNot = this.#whyNot(change) ?? levelGate.open(feature)
+      const whyNot = this.#whyNot(change)
       if (whyNot !== undefined) this.#refuse(request, whyNot)
       else if (change.does === 'purge') this.#purge(request, change, index)
       else this.#setPolicy(request, change, change.does === 'set' ? change.limits : {}, index)
@@ -75,11 +69,11 @@ export class RetentionChanges {
   }
 
   #republish(kind: 'policy' | 'purge', missing: () => readonly (PolicyBody | PurgeBody)[]): void {
-    const { levelGate, ownEntries } = this.needs
+    const { ownEntries } = this.needs
     if (missing().length === 0) return
     // First apply the log entries that follow the snapshot, which may contain or supersede the changes that it lacks.
     this.#afterBarrier(() => {
-      for (const body of missing()) if (levelGate.open(kind) === undefined) ownEntries.publishJson(kind, body)
+      for (const body of missing()) ownEntries.publishJson(kind, body)
     })
   }
 

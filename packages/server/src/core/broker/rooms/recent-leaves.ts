@@ -3,7 +3,6 @@
  * effect.
  */
 import { count, type LogIndex } from '@jwp/protocol'
-import { levelSix } from '@jwp/protocol/internal'
 import { KeyedTable, keyedTable } from '../common/keyed-table.js'
 import type { CommonParts } from '../common/parts.js'
 
@@ -26,7 +25,7 @@ export class RecentLeaves extends KeyedTable<LogIndex> {
   }
 
   left(index: LogIndex, topic: string): void {
-    if (this.needs.clusterLevel.inLog < levelSix) return
+    if (this.needs.clusterLevel.wasLoggedBelow(6)) return
     this.put(index, topic, index)
     this.keepNewest(index, keptLeaves, (leftAt) => leftAt)
   }

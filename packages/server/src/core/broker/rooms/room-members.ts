@@ -8,12 +8,11 @@
  */
 import { maxFilters, refusal } from '@jwp/protocol'
 import type { ClientId, PublisherId, Refusal, RetainedRow } from '@jwp/protocol'
-import { levelSix, memberTopicOf, roomOf } from '@jwp/protocol/internal'
+import { memberTopicOf, roomOf } from '@jwp/protocol/internal'
 import type { TreeListener } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import type { CommandOf, RoomRequest } from '../common/commands.js'
 import { InvalidCommand } from '../common/invalid-command.js'
-import { levelFive } from '../common/level-five.js'
 import type { StoredMessage } from '../common/message-codec.js'
 import type { Departure, SessionListener } from '../common/session-listener.js'
 import type { DeliveryParts } from '../delivery/parts.js'
@@ -140,7 +139,7 @@ export class RoomMembers implements SessionListener, TreeListener {
 
   /**
    * Whether changes to room members must wait, because this server has no parent or is catching up. Its retained
-   * messages may then be out of date, and the cluster that it joins may be at a lower feature level.
+   * messages may then be out of date.
    */
   get #isTableStale(): boolean {
     return this.needs.role.isOrphan || this.#catchUps > 0
@@ -183,14 +182,12 @@ export class RoomMembers implements SessionListener, TreeListener {
   }
 
   #accept(client: ClientState, id: number, { room, payload }: RoomRequest): Refusal | undefined {
-    const { codec, quotas, connectionUsage, levelGate } = this.needs
+    const { codec, quotas, connectionUsage } = this.needs
     const topic = memberTopicOf(room, client.session!.id)
     const topics = this.#topicsOf.get(client.id) ?? new Set<string>()
     const own = topics.has(topic) ? this.#members.get(topic) : undefined
     const body = payload && codec.build(client.member!, payload)
     if (body !== undefined) {
-      if (levelGate.needsOperator(levelFive))
-        return refusal('unsupported-version', levelGate.whyNot(levelFive)!)
       const denied = this.#whyDenied(client, topic)
       if (denied !== undefined) return denied
       const growth = heapCosts.roomMember(topic, body) - (own ? heapCosts.roomMember(topic, own.body) : 0)
@@ -248,7 +245,7 @@ export class RoomMembers implements SessionListener, TreeListener {
     body: Uint8Array,
     row: RetainedRow | undefined,
   ): boolean {
-    const { self, levelGate } = this.needs
+    const { self } = this.needs
     const denied = this.#whyDenied(client, topic)
     if (denied !== undefined) {
       this.#settle(member, denied)
@@ -261,14 +258,13 @@ export class RoomMembers implements SessionListener, TreeListener {
       return false
     }
     const message = { topic, body, retain: 'keep' } as const
-    const tooOld = levelGate.open(levelGate.needsOperator(levelSix) ? levelFive : levelSix)
-    const whyNot = tooOld ?? whyNotRetained(this.needs, client.member!.username, message)
+    const whyNot = whyNotRetained(this.needs, client.member!.username, message)
     if (whyNot === undefined) {
       Object.assign(member, { published: body, isDoubted: false })
       this.#publish(message, row)
       return true
     }
-    this.#settle(member, refusal(tooOld === undefined ? 'no-room' : 'unsupported-version', whyNot))
+    this.#settle(member, refusal('no-room', whyNot))
     // The update is refused, so revert to the state that this connection published before. If there is none, forget the
     // member: the client itself resends a state that it had set at another server.
     if (member.published === undefined || member.published === body) this.#forget(topic)
@@ -281,10 +277,10 @@ export class RoomMembers implements SessionListener, TreeListener {
    * former server. The leave makes that join ineffective. @returns whether it was published
    */
   #recordLeave(topic: string, member: Member): boolean {
-    const { codec, levelGate } = this.needs
+    const { codec } = this.needs
     const { client, mayHaveLateJoin } = member
     if (client === undefined || !mayHaveLateJoin) return false
-    if (levelGate.needsOperator(levelSix) || this.#whyDenied(client, topic) !== undefined) return false
+    if (this.#whyDenied(client, topic) !== undefined) return false
     member.mayHaveLateJoin = false
     this.#publish({ topic, body: codec.build(client.member!, nothing), retain: 'clear' }, undefined)
     return true
@@ -298,12 +294,9 @@ export class RoomMembers implements SessionListener, TreeListener {
   }
 
   #publish(message: StoredMessage, replaced: RetainedRow | undefined): void {
-    const { ownEntries, codec, levelGate, commit } = this.needs
+    const { ownEntries, codec, commit } = this.needs
     const { publisher, n } = replaced ?? { publisher: '', n: commit.applied }
-    const isConditional = levelGate.open(levelSix) === undefined
-    ownEntries.publishActivity(
-      isConditional ? { ...message, body: codec.replacing(message.body, [publisher, n]) } : message,
-    )
+    ownEntries.publishActivity({ ...message, body: codec.replacing(message.body, [publisher, n]) })
   }
 
   #whyDenied({ member }: ClientState, topic: string): Refusal | undefined {

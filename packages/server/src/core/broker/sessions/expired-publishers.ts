@@ -3,7 +3,6 @@
  * returns later may still hold their messages, which would otherwise be logged again.
  */
 import { count, pair, type LogEntry, type LogIndex, type PublisherId } from '@jwp/protocol'
-import { levelSix } from '@jwp/protocol/internal'
 import type { Restart } from '../../replication/services.js'
 import { KeyedTable, keyedTable } from '../common/keyed-table.js'
 import type { CommonParts } from '../common/parts.js'
@@ -13,10 +12,7 @@ type Expiry = readonly [lastNumber: number, expiredAt: LogIndex]
 
 export const expiredPublishersTable = keyedTable<Expiry>('expired-publishers', pair(count, count))
 
-export interface ExpiredPublishersNeeds extends Pick<
-  CommonParts,
-  'clusterLevel' | 'levelGate' | 'log' | 'options'
-> {
+export interface ExpiredPublishersNeeds extends Pick<CommonParts, 'clusterLevel' | 'log' | 'options'> {
   readonly sessions: Pick<Sessions, 'appliedNumber'>
 }
 
@@ -30,8 +26,6 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
    * in no snapshot, so other servers may not have them.
    */
   readonly #unstored = new Map<PublisherId, Expiry>()
-  /** `#unstored` is complete for the publishers that expired after this log index. */
-  #unstoredAfter: LogIndex = 0
 
   constructor(private readonly needs: ExpiredPublishersNeeds) {
     super(expiredPublishersTable)
@@ -52,8 +46,7 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
 
   /** Whether a publisher may have expired after this index without a trace here. */
   mayLackAfter(index: LogIndex): boolean {
-    if (this.rows.size === 0)
-      return index < this.#unstoredAfter && this.needs.levelGate.needsOperator(levelSix)
+    if (this.rows.size === 0) return false
     for (const [, expiredAt] of this.rows.values()) if (expiredAt <= index) return false
     return index < this.needs.log.base || this.rows.size >= this.#kept
   }
@@ -64,14 +57,13 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
     for (const [publisher, n] of log.marksOf(entry)) {
       if (sessions.appliedNumber(publisher) !== n) continue
       this.#unstored.delete(publisher)
-      if (clusterLevel.inLog >= levelSix) this.put(index, publisher, [n, index])
-      else this.#unstored.set(publisher, [n, index])
+      if (clusterLevel.wasLoggedBelow(6)) this.#unstored.set(publisher, [n, index])
+      else this.put(index, publisher, [n, index])
     }
     this.keepNewest(index, this.#kept, ([, expiredAt]) => expiredAt)
-    for (const [publisher, [, expiredAt]] of this.#unstored) {
+    for (const publisher of this.#unstored.keys()) {
       if (this.#unstored.size + this.rows.size <= this.#kept) break
       this.#unstored.delete(publisher)
-      this.#unstoredAfter = expiredAt
     }
   }
 
@@ -84,7 +76,6 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
   override restart(restart: Restart): void {
     super.restart(restart)
     this.#unstored.clear()
-    this.#unstoredAfter = restart.base.index
   }
 
   get #kept(): number {

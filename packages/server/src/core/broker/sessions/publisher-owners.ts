@@ -1,8 +1,7 @@
 /**
  * Tracks which user owns each publishing session, for the per-user quota on the sessions that the log remembers for
  * deduplication. The user is taken from the session's first message, which a restarted server may no longer have. Once
- * the quota starts to fill, each server therefore also logs its own sessions' users in a replicated table (feature
- * level 5).
+ * the quota starts to fill, each server therefore also logs its own sessions' users in a replicated table.
  */
 import {
   list,
@@ -23,7 +22,6 @@ import type { Sessions } from './sessions.js'
 import type { Quota } from '../quotas/quota.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
 import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
-import { levelFive } from '../common/level-five.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface PublisherOwnersNeeds extends CommonParts {
@@ -105,7 +103,7 @@ export class PublisherOwners extends KeyedTable<string> {
     }
     if (entry.kind === 'skip')
       for (const [publisher] of log.marksOf(entry)) this.#began(publisher, unknownOwner)
-    if (entry.kind === 'keep' && clusterLevel.inLog >= levelFive)
+    if (entry.kind === 'keep' && !clusterLevel.wasLoggedBelow(5))
       for (const [publisher, user] of bodyOf(entry, ownersShape, platform) ?? [])
         if (sessions.appliedNumber(publisher) > 0) this.put(index, publisher, user)
     if (entry.kind !== 'expire') return
@@ -130,8 +128,8 @@ export class PublisherOwners extends KeyedTable<string> {
    * Logs the users of newly admitted sessions. One entry is in flight at a time, so that a burst of sessions shares it.
    */
   tick(): void {
-    const { levelGate, ownEntries } = this.needs
-    if (this.nextDeadlineMs() === undefined || levelGate.open(levelFive) !== undefined) return
+    const { ownEntries } = this.needs
+    if (this.nextDeadlineMs() === undefined) return
     const owners: (readonly [PublisherId, string])[] = []
     for (const publisher of this.#toLog) {
       this.#toLog.delete(publisher)
@@ -144,10 +142,10 @@ export class PublisherOwners extends KeyedTable<string> {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { sessions, quota, levelGate, time } = this.needs
+    const { sessions, quota, time } = this.needs
     if (this.#isLogging || this.#toLog.size === 0) return undefined
     const isDue = sessions.publisherCount > storedFromShare * quota().limit
-    return isDue && levelGate.whyNot(levelFive) === undefined ? time.nowMs : undefined
+    return isDue ? time.nowMs : undefined
   }
 
   protected override written(key: string, user: string | undefined, before: string | undefined): void {

@@ -84,8 +84,7 @@ export class Connecting implements Holder {
   }
 
   begin(): Rejection | undefined {
-    const info = this.needs.admission.whyUnavailable()
-    return info === undefined ? this.#log(this.packet.cleanStart) : { reason: reasons.unavailable, info }
+    return this.#log(this.packet.cleanStart)
   }
 
   /** @returns whether CONNACK may be sent */

@@ -3,7 +3,6 @@
  * message or release that it acknowledges.
  */
 import { toBase64, unixMsOfTimestamp, whyNoTopic, type MessageMeta } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import { RefusedMessage } from '../../broker/common/invalid-command.js'
 import type { Message } from '../../broker/common/commands.js'
 import { heapCosts, noWait, type Holder, type PendingEntry } from '../../broker/services.js'
@@ -20,7 +19,6 @@ import {
   type ServerPacket,
 } from './packets.js'
 import { reasonFor, type Rejection } from './refusals.js'
-import { levelFive } from '../../broker/common/level-five.js'
 
 /** Whether this is the topic of a Mosquitto bridge's connection state. Nothing else under `$SYS` can be published. */
 export const isBridgeState = (topic: string): boolean =>
@@ -119,7 +117,7 @@ export class Receiving {
     )
     if ('reason' in pending) {
       const isTooLarge = pending.reason === reasons.tooLarge
-      // The cluster takes a large message once its feature level allows that, so the client should keep it.
+      // An acknowledgement would let the client forget a message that was not stored.
       if (isTooLarge && qos > 0 && this.version !== 5) return { ...pending, endsConnection: true }
       // Version 3.1.1 gets a plain acknowledgement, since closing would make it resend for ever.
       const reason = isTooLarge ? reasons.quotaExceeded : pending.reason
@@ -163,23 +161,17 @@ export class Receiving {
    * where a strict root would discard the message, the metadata names this connection, so that servers can detect it.
    */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
-    const { levelGate, options, persistent, time } = this.needs
+    const { options, persistent, time } = this.needs
     const { key: session, stamp, isPersistent } = this.holder
     const { id, qos, retain } = packet
     if (qos === 2 && this.#isLogged(id)) {
-      if (retain) levelGate.open(levelFive)
-      const isResent =
-        packet.dup === true &&
-        persistent.sessions.get(session)?.resendsUntil !== undefined &&
-        levelGate.open(levelFive) === undefined
+      const isResent = packet.dup === true && persistent.sessions.get(session)?.resendsUntil !== undefined
       return { session, stamp, receipt: [id, hashOf(packet)], ...(isResent && { resent: true }) }
     }
     // A clean session promises nothing across connections, so it pays for this only where a queue can be recovered.
-    const isResendable =
-      qos === 1 && (isPersistent || (options.disk !== undefined && levelGate.open(levelSeven) === undefined))
+    const isResendable = qos === 1 && (isPersistent || options.disk !== undefined)
     const mayBeDiscarded = qos > 0 && options.strict !== undefined
-    if (!(isResendable || retain || mayBeDiscarded) || levelGate.open(levelFive) !== undefined)
-      return isNamed ? { session } : undefined
+    if (!(isResendable || retain || mayBeDiscarded)) return isNamed ? { session } : undefined
     if (!isResendable) return { session, origin: [stamp] }
     const mayBeResend = this.#resendsUntilMs > 0 && (packet.dup === true || time.nowMs < this.#resendsUntilMs)
     return { session, origin: [stamp, id, hashOf(packet)], ...(mayBeResend && { resent: true }) }

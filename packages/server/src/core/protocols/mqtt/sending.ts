@@ -34,10 +34,6 @@ export interface SendingNeeds {
   readonly window: SendWindow
   readonly maximumPacketSize: number
   readonly isPersistent: boolean
-  /** Whether every server skips the messages up to `sentUpTo` without a list of the acknowledged ones. */
-  mayOmitAcknowledged(): boolean
-  /** Whether a message whose highest QoS is this may be sent in several copies. */
-  maySendCopies(qos: QoS): boolean
   /** Queues a packet behind the earlier ones. */
   send(packet: ServerPacket, after: PendingEntry): void
   /** Logs `progress` in this turn, if the session is persistent. */
@@ -201,8 +197,7 @@ export class Sending {
     const unfinished = this.#resumed.take(index)
     if (unfinished !== undefined) for (const each of unfinished) this.#addResumed(message, match, each)
     else if (this.#acknowledged.has(index)) return
-    else if (match.copies === undefined || !this.needs.maySendCopies(match.qos))
-      this.#push(message, match, index)
+    else if (match.copies === undefined) this.#push(message, match, index)
     else for (const copy of match.copies) this.#push(message, copy, index).copy = identifierOf(copy)
   }
 
@@ -383,8 +378,7 @@ export class Sending {
       for (const index of this.#acknowledged.keys()) last = Math.max(last, index)
       const mark = this.markAt(position)
       upTo = Math.min(last, this.sentUpTo(position))
-      if (upTo > mark && this.needs.mayOmitAcknowledged())
-        this.#settledUpTo = Math.max(this.#settledUpTo, upTo)
+      if (upTo > mark) this.#settledUpTo = Math.max(this.#settledUpTo, upTo)
       else upTo = mark
     }
     this.#sent.retain(({ index, state }) => state !== 'done' || index > upTo)
@@ -516,9 +510,9 @@ export class Sending {
   #ensureCapacity(span: number): boolean {
     if (this.#hasCapacity(span)) return true
     this.compact(this.#position)
-    // `compact` may free nothing: below feature level 6, or while a message that was truncated from the log is
-    // unacknowledged. If the list is still full, forget the acknowledged QoS 1 messages, which may then repeat on the
-    // next connection. QoS 2 messages must not repeat, so they stay.
+    // `compact` may free nothing while a message that was truncated from the log is unacknowledged. If the list is
+    // still full, forget the acknowledged QoS 1 messages, which may then repeat on the next connection.
+    // QoS 2 messages must not repeat, so they stay.
     if (this.#sent.length >= maxSpan) this.#sent.retain(({ qos, state }) => state !== 'done' || qos === 2)
     return this.#hasCapacity(span)
   }

@@ -9,7 +9,6 @@ import type { MqttNeeds } from './needs.js'
 import { reasons } from './packets.js'
 import type { Rejection } from './refusals.js'
 import type { Session } from './session.js'
-import { levelFive } from '../../broker/common/level-five.js'
 
 /** How long a client that must reconnect after a merge may take to acknowledge what it has been sent. */
 const settleWithinMs = 30_000
@@ -91,7 +90,10 @@ export class SessionOwnership {
     const isOurs = row?.stamp === stamp
     if (!isOurs || row.endedAt !== undefined) {
       const isLost = this.isLost || (isOurs && row.previous === stamp)
-      if (isLost && session !== undefined && this.#rejoin()) return 'open'
+      if (isLost && session !== undefined) {
+        this.#rejoin()
+        return 'open'
+      }
       return this.isDeleted ? { ...ended, cause: 'session-deleted' } : ended
     }
     if (this.#closesByMs === undefined || will === undefined) return undefined
@@ -103,9 +105,8 @@ export class SessionOwnership {
     return isStored ? willPublishedElsewhere : willPublished
   }
 
-  #rejoin(): boolean {
-    const { levelGate, sessionOperations, time } = this.needs
-    if (levelGate.open(levelFive) !== undefined) return false
+  #rejoin(): void {
+    const { sessionOperations, time } = this.needs
     const { key, stamp, identity } = this.connecting
     this.isLost = false
     this.#closesByMs = time.nowMs + settleWithinMs
@@ -117,7 +118,6 @@ export class SessionOwnership {
       isAgain: true,
       ...identity,
     })
-    return true
   }
 
   /**

@@ -3,7 +3,7 @@
  * far delivery has got.
  */
 import { isOwnInbox, metaOf, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
-import { isMemberTopic, isSysFilter, levelSeven, levelSix } from '@jwp/protocol/internal'
+import { isMemberTopic, isSysFilter } from '@jwp/protocol/internal'
 import type { Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
@@ -28,7 +28,7 @@ import { Fifo } from './fifo.js'
 import { isLiveOnly, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { costsUs } from './pace.js'
-import { reasons, type ClientPacket, type Connect, type QoS, type ServerPacket } from './packets.js'
+import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
 import { SendWindow } from './send-window.js'
 import { minWindow, Sending, type SendingNeeds } from './sending.js'
@@ -36,7 +36,6 @@ import { Shares } from './shares.js'
 import type { StoredFilters } from './stored-filters.js'
 import { haveSameOptions, isSpecial, type Subscriptions } from './subscriptions.js'
 import { UnsentRetained } from './unsent-retained.js'
-import { levelFive } from '../../broker/common/level-five.js'
 
 const maxFilters = 65_536
 /** Limits the replaced or ended subscriptions kept per filter, since each is compared with every message. */
@@ -128,15 +127,6 @@ export class Session implements SendingNeeds {
     topicReaders.add(client.id, this.subscriptions.former.keys())
     const after = this.subscriptions.hasReliable(0) ? Math.min(progress.mark, commit.applied) : commit.applied
     streams.join(client.id, { format: 'plain', taken: 'topics', after })
-  }
-
-  mayOmitAcknowledged(): boolean {
-    return this.needs.levelGate.open(levelSix) === undefined
-  }
-
-  /** Servers below feature level 7 cannot resume the copies of a message. */
-  maySendCopies(qos: QoS): boolean {
-    return qos === 0 || !this.isPersistent || this.needs.levelGate.open(levelSeven) === undefined
   }
 
   send(packet: ServerPacket, after: PendingEntry): void {
@@ -264,8 +254,6 @@ export class Session implements SendingNeeds {
         isFull ||= rows.length > 0
         return reasons.quotaExceeded
       }
-      // Raise the feature level now. That is impossible during a failover, when the copies may be needed first.
-      if (options.identifier !== undefined && this.subscriptions.all.size > 0) this.maySendCopies(2)
       const kept =
         before === undefined || haveSameOptions(before, options)
           ? 'needless'
@@ -519,12 +507,12 @@ export class Session implements SendingNeeds {
    * (MQTT-3.8.4-4, MQTT-3.10.4-3).
    */
   #keepFormer(filter: string, until: LogIndex): 'needless' | 'no-room' | 'here' | 'stored' {
-    const { admission, levelGate } = this.needs
+    const { admission } = this.needs
     const { all, former } = this.subscriptions
     const row = { ...all.get(filter)!, filter, until }
     if (Math.max(row.after, this.#markAt(this.queueing.position ?? 0)) >= row.until) return 'needless'
     if ((former.get(filter)?.length ?? 0) >= maxFormer || former.size >= maxFilters) return 'no-room'
-    const isStored = this.isPersistent && levelGate.open(levelFive) === undefined
+    const isStored = this.isPersistent
     if (admission.takeFormer(this.client.member!, this.holder, row, isStored) !== undefined) return 'no-room'
     this.#addFormer(row)
     return isStored ? 'stored' : 'here'
@@ -546,16 +534,6 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * If the cluster cannot use feature level 5, removes unsent retained messages and subscription identifiers from the
-   * progress, since older servers would store them differently.
-   */
-  #storable(assigned: readonly Assignment[]): readonly Assignment[] {
-    const isNewer = assigned.some(({ id, identifier }) => id === 0 || identifier !== undefined)
-    if (!isNewer || this.needs.levelGate.open(levelFive) === undefined) return assigned
-    return assigned.flatMap((each) => (each.id === 0 ? [] : [{ ...each, identifier: undefined }]))
-  }
-
-  /**
    * The log index up to which messages have been sent, for the session's logged progress. Undefined if the acknowledged
    * position suffices.
    *
@@ -572,7 +550,7 @@ export class Session implements SendingNeeds {
     )
     if (sending.settledUpTo > mark) return sentUpTo
     const isOfUse = sentUpTo > mark && subscriptions.former.size + subscriptions.noLocal > 0
-    return isOfUse && this.needs.levelGate.open(levelFive) === undefined ? sentUpTo : undefined
+    return isOfUse ? sentUpTo : undefined
   }
 
   /**
@@ -580,11 +558,10 @@ export class Session implements SendingNeeds {
    * @returns whether any of them is stored
    */
   #dropDelivered(progress: ProgressRow): boolean {
-    const { levelGate, persistent } = this.needs
+    const { persistent } = this.needs
     if (progress.sentUpTo === undefined) return false
     const isDelivered = deliveredTest(progress)
-    if (!persistent.formerOf(this.holder.key).some(isDelivered) || levelGate.open(levelSix) !== undefined)
-      return false
+    if (!persistent.formerOf(this.holder.key).some(isDelivered)) return false
     this.#releaseFormer(this.subscriptions.dropFormer(isDelivered))
     return true
   }
@@ -623,7 +600,7 @@ export class Session implements SendingNeeds {
     this.#mustRenew = false
     sending.newestAcknowledged = 0
     const { key, stamp } = this.holder
-    const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])
+    const assigned = [...progress.assigned, ...this.#unsentRetained(isFinal)]
     const dropsFormer = !isFinal && this.#dropDelivered(progress)
     // A session with shared subscriptions logs its own position instead of using the server's shared one. At its next
     // connect, that position shows whether the group has lost messages that the client was not told of.

@@ -5,7 +5,6 @@
  * A follower that is behind a new watermark must log its own progress first, or a failover would skip its messages.
  */
 import type { LogIndex } from '@jwp/protocol'
-import { levelSix } from '@jwp/protocol/internal'
 import type { PersistentSessionServices, ProgressRow, StreamServices } from '../../broker/services.js'
 
 export class Watermark {
@@ -17,10 +16,7 @@ export class Watermark {
   #mark: LogIndex = 0
 
   constructor(
-    private readonly needs: Pick<
-      StreamServices & PersistentSessionServices,
-      'commit' | 'levelGate' | 'sessionOperations'
-    >,
+    private readonly needs: Pick<StreamServices & PersistentSessionServices, 'commit' | 'sessionOperations'>,
   ) {}
 
   /**
@@ -37,7 +33,7 @@ export class Watermark {
    */
   admits({ mark, acknowledged, assigned, sentUpTo }: ProgressRow): boolean {
     const isPlain = acknowledged.length + assigned.length === 0 && sentUpTo === undefined
-    return isPlain && mark >= this.#mark && this.needs.levelGate.open(levelSix) === undefined
+    return isPlain && mark >= this.#mark
   }
 
   /**

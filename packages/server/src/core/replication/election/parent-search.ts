@@ -10,7 +10,6 @@
  */
 import type { Address, ForeignMessage, LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
-import type { SupportedLevels } from '../levels/supported-levels.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import { restoredRefusal } from '../links/foreign-servers.js'
 import type { HowLost, LinkOwner } from '../links/link-owner.js'
@@ -57,7 +56,6 @@ interface OwnNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {
   readonly timers: Pick<Timers, 'graceMs' | 'retryMs'>
   readonly retry: Pick<RetryBudget, 'reset' | 'timedOut'>
   readonly deadpool: Pick<Deadpool, 'heirs' | 'path' | 'refused'>
-  readonly supportedLevels: Pick<SupportedLevels, 'whyNotWith'>
   readonly position: Pick<OwnPosition, 'lostParentAs' | 'now'>
   readonly configuredParent: ConfiguredParent
   readonly peers: Pick<Peers, 'judge'>
@@ -205,15 +203,9 @@ export class ParentSearch implements LinkOwner {
   #refused(link: LinkId, message: ServerMessageOf<'REFUSE'>): void {
     const search = this.#search
     if (search === undefined) return
-    const { configuredParent, supportedLevels } = this.needs
+    const { configuredParent } = this.needs
     const address = this.#addressAt(link)
     configuredParent.spoke(address)
-    // Check the feature levels of a server that would accept us, since it may predate them and not check ours.
-    const incompatibility =
-      message.why === 'rooted'
-        ? address && supportedLevels.whyNotWith(address.name, message.levels)
-        : undefined
-    if (incompatibility !== undefined) return this.#cannotJoin(link, incompatibility, 'level')
     if (message.why === 'restored') return this.#cannotJoin(link, restoredRefusal, 'restored')
     if (message.why === 'taken' && configuredParent.stopIfNameStaysTaken(address, search.sinceMs)) return
     const attempt = search.attempts.current

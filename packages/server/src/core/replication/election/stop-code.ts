@@ -2,9 +2,7 @@
 export type StopCode =
   /** No protocol version in common. */
   | 'version'
-  /** The parent's tree cannot read this server's log. */
-  | 'level'
-  /** This server cannot read the parent's log. */
+  /** One of the two cannot read the other's log. */
   | 'outdated'
   /** One of the two clusters was restored from a backup. */
   | 'restored'

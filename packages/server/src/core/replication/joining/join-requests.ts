@@ -13,7 +13,7 @@ import {
   epochNumber,
   restoredApart,
   sameEndpoint,
-  versionsWithLevels,
+  serverProtocolVersions,
   type Address,
   type Lineage,
   type LinkId,
@@ -249,10 +249,10 @@ export class JoinRequests {
       link,
       id: message.id,
       address,
-      speaks: message.speaks ?? 1,
+      speaks: message.speaks,
       ...(message.strict && { member: message.strict.member }),
     }
-    clusterLevel.saw(message.levels?.log ?? 1)
+    clusterLevel.saw(message.levels.log)
     children.add(child, message.size, message.levels)
     links.admit(links.get(link)!, {
       type: 'AUTHENTICATION_SUCCESS',
@@ -304,7 +304,7 @@ export class JoinRequests {
       sinceMs,
       length,
       levels,
-      origin: this.needs.forks.originOf(requester),
+      origin: requester.origin,
     })
   }
 
@@ -335,7 +335,11 @@ export class JoinRequests {
    */
   #deny(link: LinkId, { root }: Authenticate, info: string): void {
     const { links } = this.needs
-    links.send(link, { type: 'AUTHENTICATION_FAIL', info, ...(root ? { versions: versionsWithLevels } : {}) })
+    links.send(link, {
+      type: 'AUTHENTICATION_FAIL',
+      info,
+      ...(root ? { versions: serverProtocolVersions } : {}),
+    })
     links.close(link)
   }
 

@@ -5,11 +5,7 @@ import type { ServerEvent } from '../../base/events.js'
 type Settings = ServerStatus['settings']
 
 /** An option that one of the two releases lacks is no mismatch. */
-export function settingMismatches(name: string, own: Settings = [], theirs: Settings): ServerEvent[] {
-  if (theirs === undefined)
-    return own.length === 0
-      ? []
-      : [{ event: 'warning', info: `${name} runs an older release: its options cannot be compared` }]
+export function settingMismatches(name: string, own: Settings = [], theirs: Settings = []): ServerEvent[] {
   return own.flatMap(({ flag, value, secret, isAdvisory }): ServerEvent[] => {
     const other = theirs.find((each) => each.flag === flag)
     if (other === undefined || (other.value === value && other.secret === secret)) return []

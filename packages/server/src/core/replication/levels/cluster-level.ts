@@ -3,21 +3,30 @@
  * entry needs, and never decreases.
  */
 import { EntryRun, levelNeededBy, type LogEntry, type LogIndex } from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
 import type { LogProjection, Restart } from '../log/log-projection.js'
 import type { Shared } from '../../base/shared.js'
 
-export class ClusterLevel implements LogProjection {
+export interface LoggedLevel {
+  /**
+   * Whether the entry that is being applied was logged below this feature level, by an earlier release. It must then
+   * have the effect that it had there, or servers whose logs begin at different indexes would diverge.
+   */
+  wasLoggedBelow(level: number): boolean
+}
+
+export class ClusterLevel implements LogProjection, LoggedLevel {
   /** The feature level as of the last compacted log entry. */
   #base = 1
   /** The increases of the feature level in the entries that the log still holds. */
   #steps: (readonly [index: LogIndex, level: number])[] = []
-  #highest = 1
+  #highest = lowestLevel
 
   constructor(private readonly needs: Pick<Shared, 'platform'>) {}
 
   /**
-   * The highest feature level seen in this server's log or a neighbour's. The applied log (`inLog`) may be at a lower
-   * level, briefly or after a merge.
+   * The highest feature level seen in this server's log or a neighbour's, and at least the lowest that a cluster runs
+   * at. The applied log (`inLog`) may be at a lower level, until the root has raised it.
    */
   get now(): number {
     return this.#highest
@@ -26,6 +35,10 @@ export class ClusterLevel implements LogProjection {
   /** The level according to the applied log. */
   get inLog(): number {
     return this.#steps.at(-1)?.[1] ?? this.#base
+  }
+
+  wasLoggedBelow(level: number): boolean {
+    return this.inLog < level
   }
 
   at(index: LogIndex): number {

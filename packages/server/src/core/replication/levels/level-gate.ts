@@ -1,154 +1,104 @@
 /**
- * Decides whether an entry that needs a feature level may be published, and raises the cluster's level through a log
- * entry. That happens when a feature is first needed, at an operator's request, if `--level` says so, or after a tree
- * with a higher level has merged into this one. If the cluster has ever had a server too old for a feature, needing it
- * is not enough: that server may just be restarting, or the upgrade may be rolled back.
+ * Raises the cluster's feature level through a log entry. The root does so when its log is below the level that its
+ * tree is known to need, and once all servers have supported a higher one for a while. An operator need not wait.
  */
-import { levelOfKind, whyTooOld, type EntryKind, type LevelBody, type LogIndex } from '@jwp/protocol'
+import { whyTooOld, type EntryRun, type LevelBody, type LogIndex, type PendingEntry } from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
-import type { Log } from '../log/log.js'
-import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
+import type { TreeListener } from '../tree/tree-listener.js'
 import type { ClusterLevel } from './cluster-level.js'
 import type { SupportedLevels } from './supported-levels.js'
 
 /**
- * A feature to check against the cluster's level: an entry kind, or the level number of an operation or field that was
- * added later than its kind.
+ * How long all servers must have supported a level before it is raised, so that an older server that is restarting is
+ * not locked out. A new cluster waits too: its root may be an upgraded server that has yet to find the older ones.
  */
-type Feature = EntryKind | number
-
-const levelOf = (feature: Feature): number => (typeof feature === 'number' ? feature : levelOfKind[feature])
-
-/** How long membership must be stable for `--level auto`, so that a restarting old server is not locked out. */
 const steadyMs = 60_000
 const checkEveryMs = 1_000
 
-export interface LevelGateNeeds extends Pick<Shared, 'options' | 'outbox' | 'time'> {
-  readonly children: Pick<Children, 'treeSize'>
-  readonly commit: Pick<Commit, 'index'>
+export interface LevelGateNeeds extends Pick<Shared, 'options' | 'outbox' | 'platform' | 'time'> {
+  readonly commit: Pick<Commit, 'applied'>
   readonly clusterLevel: Pick<ClusterLevel, 'inLog' | 'now'>
-  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'oldest' | 'whole'>
-  readonly log: Pick<Log, 'last'>
+  readonly supportedLevels: Pick<SupportedLevels, 'newest' | 'whole'>
   readonly role: Pick<RoleKeeper, 'isOrphan' | 'isRoot'>
   readonly ownEntries: {
-    publishJson(kind: 'level', body: LevelBody, whenApplied?: (index: LogIndex) => void): void
+    apart(entries: readonly Pick<PendingEntry, 'body' | 'kind'>[]): EntryRun[]
+    publishJson(kind: 'level', body: LevelBody, whenApplied: (index: LogIndex) => void): void
   }
+  readonly uplink: { publishFirst(runs: readonly EntryRun[]): void }
 }
 
-export class LevelGate {
-  /** The highest level that this server has published an entry for. */
-  #requested = 1
-  #isUnderWay = false
+export class LevelGate implements TreeListener {
+  /** The highest level that this root has published an entry for in its term. */
+  #published = 0
   #nextCheckMs = 0
-  /** The tree's state at the last check, and since when it has held. */
-  #seen = ''
+  /** The level that all servers supported at this root's last check, and since when they have. */
+  #supported = 0
   #sinceMs = 0
 
   constructor(private readonly needs: LevelGateNeeds) {}
-
-  /** Whether the log may hold entries of this kind, including those that this server has not applied yet. */
-  mayOccur(kind: EntryKind): boolean {
-    const { role, log, commit, clusterLevel } = this.needs
-    const needed = levelOfKind[kind]
-    const knowsWholeLog = role.isRoot && commit.index === log.last
-    return needed <= clusterLevel.now || (!knowsWholeLog && this.#risesOnNeedTo(needed))
-  }
 
   /** Whether all servers of this tree support the level, whatever the cluster's level is. */
   isSupported(level: number): boolean {
     return level <= this.needs.supportedLevels.whole().speaks
   }
 
-  #risesOnNeedTo(level: number): boolean {
-    return this.needs.options.limits.level !== 'keep' && level <= this.needs.supportedLevels.oldest
-  }
-
-  /** Whether entries with this feature are refused until an operator raises the cluster's feature level. */
-  needsOperator(feature: Feature): boolean {
-    const needed = levelOf(feature)
-    return needed > this.needs.clusterLevel.now && !this.#risesOnNeedTo(needed)
-  }
-
-  /** Why no entry with this feature may be published, or undefined if one may be after a call to `open`. */
-  whyNot(feature: Feature): string | undefined {
-    const { role, clusterLevel } = this.needs
-    const needed = levelOf(feature)
-    if (needed <= clusterLevel.now) return undefined
-    if (this.needsOperator(feature))
-      return `the cluster is at feature level ${clusterLevel.now}, and this needs level ${needed}: upgrade all servers, then run "jwp level ${needed}"`
-    // A server without a parent must not raise the level, since the cluster that it is about to join may have older
-    // servers.
-    return role.isOrphan ? 'this server is not connected to its cluster: try again in a moment' : undefined
-  }
-
-  /**
-   * Call directly before publishing an entry with this feature: raises the level if the entry needs that.
-   * @returns as `whyNot`
-   */
-  open(feature: Feature): string | undefined {
-    const { clusterLevel, ownEntries } = this.needs
-    const whyNot = this.whyNot(feature)
-    const level = levelOf(feature)
-    if (whyNot !== undefined || level <= Math.max(clusterLevel.now, this.#requested)) return whyNot
-    this.#requested = level
-    ownEntries.publishJson('level', { level } satisfies LevelBody)
-    return undefined
-  }
-
   /** An operator's request. @param request the shell's request id, echoed in the answer */
   raise(request: number, change: LevelBody): void {
-    const { outbox, ownEntries } = this.needs
+    const { clusterLevel, commit, outbox, ownEntries } = this.needs
+    const done = (index: LogIndex): void => outbox.push({ type: 'answer-operator', request, index })
+    if (change.level <= clusterLevel.inLog) return done(commit.applied)
     const info = this.#whyNotRaise(change.level)
-    if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
-    ownEntries.publishJson('level', change, (index) =>
-      outbox.push({ type: 'answer-operator', request, index }),
-    )
+    if (info === undefined) ownEntries.publishJson('level', change, done)
+    else outbox.push({ type: 'answer-operator', request, info })
+  }
+
+  becameRoot(): void {
+    this.#published = 0
+    this.#supported = 0
+    this.#nextCheckMs = this.needs.time.nowMs + checkEveryMs
+  }
+
+  /** Call before a root orders entries. An idle root logs nothing, and so does not need its clock yet. */
+  beforeOrdering(): void {
+    if (this.needs.role.isRoot) this.#raiseTo(lowestLevel)
   }
 
   tick(): void {
-    const { time, role, clusterLevel, ownEntries } = this.needs
-    if (!role.isRoot) this.#seen = ''
+    const { time, options, clusterLevel, supportedLevels } = this.needs
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     this.#nextCheckMs = time.nowMs + checkEveryMs
-    const level = this.#levelDue()
-    if (level <= clusterLevel.inLog) return
-    this.#isUnderWay = true
-    ownEntries.publishJson('level', { level } satisfies LevelBody, () => {
-      this.#isUnderWay = false
-    })
+    const { speaks } = supportedLevels.whole()
+    if (speaks !== this.#supported) this.#sinceMs = time.nowMs
+    this.#supported = speaks
+    const isDue = options.limits.level !== 'keep' && time.nowMs - this.#sinceMs >= steadyMs
+    const level = isDue ? speaks : clusterLevel.now
+    if (level > lowestLevel) this.#raiseTo(level)
   }
 
   nextDeadlineMs(): number | undefined {
     const { role, options, clusterLevel, supportedLevels } = this.needs
-    const { level: policy } = options.limits
-    const mayRise = (policy === 'auto' || policy === 'newest') && clusterLevel.inLog < supportedLevels.newest
-    const isAhead = clusterLevel.now > clusterLevel.inLog
-    return role.isRoot && !this.#isUnderWay && (mayRise || isAhead) ? this.#nextCheckMs : undefined
+    const highest = options.limits.level === 'keep' ? clusterLevel.now : supportedLevels.newest
+    return role.isRoot && highest > Math.max(this.#reached, lowestLevel) ? this.#nextCheckMs : undefined
   }
 
-  /** The level that the cluster should be at. */
-  #levelDue(): number {
-    const { time, options, children, clusterLevel, supportedLevels } = this.needs
-    const { speaks } = supportedLevels.whole()
-    const { level: policy } = options.limits
-    const seen = `${speaks} ${children.treeSize()}`
-    if (seen !== this.#seen) this.#sinceMs = time.nowMs
-    this.#seen = seen
-    const isSteady = time.nowMs - this.#sinceMs >= steadyMs
-    // After a failover, servers with older software may not have reattached yet. Raising the level during the grace
-    // period could lock them out.
-    const mayLockOut = supportedLevels.oldest < speaks && time.nowMs - this.#sinceMs < options.timing.graceMs
-    if ((policy === 'newest' && !mayLockOut) || (policy === 'auto' && isSteady)) return speaks
-    return Math.min(clusterLevel.now, speaks)
+  get #reached(): number {
+    return Math.max(this.needs.clusterLevel.inLog, this.#published)
+  }
+
+  /** The entry goes ahead of those that wait, since the level decides how they are applied. */
+  #raiseTo(level: number): void {
+    const { ownEntries, platform, uplink } = this.needs
+    if (level <= this.#reached) return
+    this.#published = level
+    const body = platform.encodeUtf8(JSON.stringify({ level } satisfies LevelBody))
+    uplink.publishFirst(ownEntries.apart([{ kind: 'level', body }]))
   }
 
   #whyNotRaise(level: number): string | undefined {
-    const { role, clusterLevel, supportedLevels } = this.needs
-    const { now } = clusterLevel
-    if (level <= now)
-      return `the cluster is already at feature level ${now}${level < now ? ', and the level cannot be lowered' : ''}`
+    const { role, supportedLevels } = this.needs
     if (level > supportedLevels.newest)
       return `this version of JWP supports feature levels up to ${supportedLevels.newest}: upgrade all servers`
     if (role.isOrphan)

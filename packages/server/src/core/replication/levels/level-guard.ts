@@ -6,7 +6,7 @@ import {
   levelNeededBy,
   levelsOf,
   newestLevel,
-  versionsWithLevels,
+  serverProtocolVersions,
   whyTooOld,
   type EntryRun,
   type LinkId,
@@ -30,8 +30,8 @@ export class LevelGuard implements TreeListener {
 
   constructor(private readonly needs: LevelGuardNeeds) {}
 
-  parentFound({ answer: { path, speaks, levels } }: ParentFound): void {
-    this.#parent = { name: path[0]?.address.name ?? '', speaks: speaks ?? levels?.speaks ?? 1 }
+  parentFound({ answer: { path, speaks } }: ParentFound): void {
+    this.#parent = { name: path[0]?.address.name ?? '', speaks }
   }
 
   /** Whether the parent's software is new enough to read these entries. If not, this server detaches from it. */
@@ -59,7 +59,7 @@ export class LevelGuard implements TreeListener {
     // Otherwise a root would keep readmitting the child, and those joins could keep it from ever applying the entries.
     clusterLevel.saw(needed)
     const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
-    links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })
+    links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: serverProtocolVersions })
     children.drop(child, info)
     return false
   }

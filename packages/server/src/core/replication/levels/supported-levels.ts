@@ -18,7 +18,6 @@ export interface SupportedLevelsNeeds extends Pick<Shared, 'options' | 'self'> {
 export class SupportedLevels implements TreeListener {
   /** The whole tree's levels, as reported by the parent. */
   #above: TreeLevels | undefined
-  #oldest = Infinity
 
   constructor(private readonly needs: SupportedLevelsNeeds) {}
 
@@ -27,27 +26,17 @@ export class SupportedLevels implements TreeListener {
     return this.needs.options.newestLevel ?? newestLevel
   }
 
-  /** The highest level supported by the oldest server that this cluster is known to have had. It never rises. */
-  get oldest(): number {
-    return Math.min(this.#oldest, this.newest)
-  }
-
-  /** The cluster has, or had, a server that supports no higher level. */
-  hadServerAt(level: number): void {
-    this.#oldest = Math.min(this.#oldest, level)
-  }
-
   /** The feature levels of this server alone. */
   own(): TreeLevels {
     const { self, clusterLevel } = this.needs
-    return this.#withOldest(levelsOf(self.address.name, { log: clusterLevel.now, speaks: this.newest }))
+    return levelsOf(self.address.name, { log: clusterLevel.now, speaks: this.newest })
   }
 
   /** The feature levels of this server's subtree. */
   below(): TreeLevels {
     const { children, clusterLevel } = this.needs
     const branches = [...children.all()].map((child) => children.subtreeOf(child).levels)
-    return this.#withOldest(levelsTogether(clusterLevel.now, [this.own(), ...branches]))
+    return levelsTogether(clusterLevel.now, [this.own(), ...branches])
   }
 
   /** The feature levels of the whole tree, as far as known here. */
@@ -55,12 +44,7 @@ export class SupportedLevels implements TreeListener {
     const { role, clusterLevel } = this.needs
     const below = this.below()
     if (role.now.name !== 'child' || this.#above === undefined) return below
-    return this.#withOldest(levelsTogether(clusterLevel.now, [this.#above, below]))
-  }
-
-  #withOldest(levels: TreeLevels): TreeLevels {
-    const { oldest } = this
-    return Math.max(oldest, levels.log) < levels.speaks ? { ...levels, oldest } : levels
+    return levelsTogether(clusterLevel.now, [this.#above, below])
   }
 
   childJoined({ child }: ChildJoined): void {
@@ -72,7 +56,7 @@ export class SupportedLevels implements TreeListener {
   }
 
   /** Records the tree's feature levels, as reported by the parent. */
-  learned(parent: string, levels: TreeLevels | undefined): void {
+  learned(parent: string, levels: TreeLevels): void {
     this.#above = levelsOf(parent, levels)
     this.heardOf(this.#above)
   }
@@ -81,8 +65,7 @@ export class SupportedLevels implements TreeListener {
    * Records the feature levels that a neighbour reports. The level of its log is capped at what this server supports,
    * because as root this server would raise its own log to that level.
    */
-  heardOf({ log, speaks, oldest = speaks }: TreeLevels): void {
-    this.hadServerAt(oldest)
+  heardOf({ log }: TreeLevels): void {
     this.needs.clusterLevel.saw(Math.min(log, this.newest))
   }
 
@@ -90,7 +73,7 @@ export class SupportedLevels implements TreeListener {
    * Why that server or its tree cannot share a tree with us; undefined if it can. An orphan's descendants do not count:
    * any that cannot read the log are rejected when it arrives.
    */
-  whyNotWith(name: string, levels: TreeLevels | undefined): string | undefined {
+  whyNotWith(name: string, levels: TreeLevels): string | undefined {
     const { role } = this.needs
     return whyApart(role.isOrphan ? this.own() : this.whole(), levelsOf(name, levels))
   }

@@ -10,13 +10,10 @@ import { endpointKey } from './endpoint-key.js'
 export const restoredRefusal =
   'one cluster was restored from a backup and the other has newer state, so they cannot merge (to move a server across, start it with an empty --data directory)'
 
-/**
- * The error text for a peer with no protocol version in common. It must not contain "name", "secret", "TLS" or
- * "certificate", because release fe26327 would add a misleading hint on seeing those words.
- */
+/** The error text for a peer with no protocol version in common. */
 export function versionRefusal(them: string, theirs: VersionRange | undefined): string {
   const mismatch = noVersionInCommon('this server', serverProtocolVersions, them, theirs)
-  if (theirs !== undefined) return mismatch
+  if (theirs !== undefined && theirs[1] > serverProtocolVersions[1]) return mismatch
   return `${mismatch}; there is no rolling upgrade from that release: stop all servers and clocks, upgrade them, then start them again`
 }
 

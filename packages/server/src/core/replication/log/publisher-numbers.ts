@@ -24,7 +24,7 @@ import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 export interface DroppedBranch {
   readonly after: LogIndex
   readonly lineage: Lineage
-  /** The host's description of those entries. Older releases neither write nor read it. */
+  /** The host's description of those entries. */
   readonly content?: unknown
 }
 
@@ -148,7 +148,7 @@ export class PublisherNumbers {
   }
 
   /**
-   * The log branch that held the entries which a `skip` entry covers. Older releases neither write nor read this field.
+   * The log branch that held the entries which a `skip` entry covers.
    */
   originOf(entry: PendingEntry): DroppedBranch | undefined {
     return this.#listOf(entry).find(isBranch)

@@ -73,7 +73,6 @@ export interface StoreChange {
   readonly drop?: BaseAdvance
   readonly commit?: LogIndex
   readonly highestEpochNumber?: number
-  readonly oldestLevel?: number
   readonly strict?: StrictState
   readonly queued?: readonly EntryRun[]
   readonly unqueued?: readonly NumberRange[]
@@ -88,8 +87,6 @@ export interface StoredState {
   readonly runs: readonly LogRun[]
   readonly commit: LogIndex
   readonly highestEpochNumber: number
-  /** The lowest feature level spoken by any server that the cluster has had. Absent: an older release wrote this state. */
-  readonly oldestLevel?: number
   readonly strict?: StrictState
   /** The outbound queue, in ascending order of each publisher's numbers. */
   readonly queue: readonly EntryRun[]

@@ -21,7 +21,7 @@ import type { Log } from '../log/log.js'
 import type { Forks } from '../pipeline/forks.js'
 import type { MergeHost } from './host.js'
 import type { MergeRetention } from './merge-retention.js'
-import { originOf, type Origins } from './origins.js'
+import type { Origins } from './origins.js'
 import type { OtherTrees } from './other-trees.js'
 import type { Quarantine } from './quarantine.js'
 import type { RevocationsFirst } from './revocations-first.js'
@@ -103,21 +103,16 @@ export class Merging implements Forks {
     return this.needs.host.screening.hasRules()
   }
 
-  originOf(requester: Authenticate | Check): Check['origin'] {
-    return requester.type === 'CHECK' ? requester.origin : originOf(requester)
-  }
-
   whyRefuse(requester: Authenticate | Check, address: Address | undefined): RefusalReason | undefined {
     const { otherTrees, seniority, origins, options } = this.needs
     if (otherTrees.isMerging) return 'busy'
-    const ranked = { ...requester, origin: this.originOf(requester) }
     // Refuse an orphan whose log is unrelated to ours and older, since joining would replace that log with ours. Strict
     // mode needs no such protection: there, an unrelated log can only hold an uncommitted first term, which the first
     // root lost in a crash.
-    if (options.strict === undefined && !requester.root && origins.senior(ranked) === 'they') return 'senior'
-    if (!requester.root || !seniority.weAreJuniorTo(ranked)) return undefined
-    const ranksByLength = requester.origin === undefined && origins.senior(ranked) === 'they'
-    if (address !== undefined) otherTrees.askToMerge(address, ranksByLength)
+    if (options.strict === undefined && !requester.root && origins.senior(requester) === 'they')
+      return 'senior'
+    if (!requester.root || !seniority.weAreJuniorTo(requester)) return undefined
+    if (address !== undefined) otherTrees.askToMerge(address)
     else otherTrees.expectDefection()
     return 'senior'
   }

@@ -108,15 +108,6 @@ export class Origins implements TreeListener {
   }
 }
 
-/**
- * The origin of the requester's log. Older releases do not send it, so it is then derived from the rest of the join
- * request.
- */
-export function originOf({ origin, lineage, size }: ServerMessageOf<'AUTHENTICATE'>): Origin | undefined {
-  const term = lineage[0]?.[0]
-  return origin ?? (term === undefined ? undefined : { term, isEstablished: lineage.length > 1 || size > 1 })
-}
-
 const predates = (a: Age, b: Age): boolean =>
   a !== undefined && b?.isExact === true && a.ms > b.ms + marginMs(b.ms)
 

@@ -1,7 +1,7 @@
 /** Lets a root discover other trees, and ask to join one that ranks higher, directly or through one of its servers. */
 import {
   sameEndpoint,
-  versionsWithLevels,
+  serverProtocolVersions,
   type Address,
   type LinkId,
   type ServerMessage,
@@ -36,7 +36,6 @@ interface Request {
   deadlineMs: number
   /** Whether the merge request has been sent. While its link is still connecting, this root keeps accepting joins. */
   isAsked: boolean
-  readonly hidesLength: boolean
 }
 
 interface Probe {
@@ -116,18 +115,14 @@ export class OtherTrees implements TreeListener, LinkOwner {
     this.#nextProbeMs = Infinity
   }
 
-  /**
-   * Asks to merge this tree into the one at `address`.
-   * @param hidesLength report our log's length as 0. Needed if the other root wins because its log is older, but runs a
-   * release that accepts a merge only from a shorter log.
-   */
-  askToMerge(address: Address, hidesLength = false): void {
+  /** Asks to merge this tree into the one at `address`. */
+  askToMerge(address: Address): void {
     const { role, links, time, retry, otherClusters } = this.needs
     if (this.needs.strict !== undefined) return
     if (!role.isRoot || this.#request !== undefined || otherClusters.isPausing(address, time.nowMs)) return
     const link = links.dial(address, 'merge')
     const deadlineMs = time.nowMs + retry.longestOpeningMs(address)
-    this.#request = { link, address, deadlineMs, isAsked: false, hidesLength }
+    this.#request = { link, address, deadlineMs, isAsked: false }
   }
 
   /**
@@ -159,7 +154,7 @@ export class OtherTrees implements TreeListener, LinkOwner {
       this.#request.isAsked = true
       this.#request.deadlineMs = deadlineMs
       const request = requestBuilder.to(this.#request.address, { dry: false, root: true })
-      links.send(link, this.#request.hidesLength ? { ...request, length: 0 } : request)
+      links.send(link, request)
     } else if (probe !== undefined) {
       probe.deadlineMs = deadlineMs
       this.#sendProbe(link)
@@ -237,7 +232,11 @@ export class OtherTrees implements TreeListener, LinkOwner {
     const incompatibility =
       mismatch ?? (role.isRoot ? supportedLevels.whyNotWith(message.address.name, message.levels) : undefined)
     if (incompatibility !== undefined) {
-      links.send(link, { type: 'AUTHENTICATION_FAIL', info: incompatibility, versions: versionsWithLevels })
+      links.send(link, {
+        type: 'AUTHENTICATION_FAIL',
+        info: incompatibility,
+        versions: serverProtocolVersions,
+      })
       links.close(link)
     } else if (role.isRoot) {
       const own = { length: seniority.mergeLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
@@ -264,7 +263,7 @@ export class OtherTrees implements TreeListener, LinkOwner {
     const { root, own, levels, origin } = message
     const isOther = role.isRoot && root !== undefined && root.id !== self.id
     const incompatibility =
-      isOther && own !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
+      isOther && levels !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
     if (dialled !== undefined && typeof incompatibility !== 'string') foreign.forget(dialled)
     if (!isOther || this.needs.strict !== undefined) return
     if (otherClusters.isPausing(root.address, time.nowMs)) {

@@ -111,8 +111,7 @@ export class Quarantine implements TreeListener {
 
   /**
    * Whether our queued entries must be checked against this cluster's accounts and ACLs, because its log is unrelated
-   * to ours. The check is skipped if our log is the older one and has accounts or ACLs itself. Such a log normally wins
-   * the merge, but can lose to an older release, which compares only lengths.
+   * to ours. The check is skipped if our log is the older one and has accounts or ACLs itself.
    */
   #isForeignTo(cluster: Epoch, { hasRules, path, age }: ParentFound['answer']): boolean {
     const { log, origins, self, host } = this.needs

@@ -3,7 +3,6 @@
  * (`origins.ts`), a majority's log has overflowed, or one side has revoked something.
  */
 import { commonPrefix, lineageEnd, type Lineage, type ServerId, type ServerMessageOf } from '@jwp/protocol'
-import { levelSeven } from '@jwp/protocol/internal'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { Log } from '../log/log.js'
@@ -77,11 +76,9 @@ export class Seniority implements TreeListener {
    * We also yield to a side that has banned a user or purged messages, since only a log that is merged into another can
    * lose the messages which that forbids. A purge also works without this, so it does not justify a loss.
    */
-  yieldsTo({ base, lineage, revoked, root, size, speaks = 1 }: Authenticate): boolean {
+  yieldsTo({ base, lineage, revoked, root, size }: Authenticate): boolean {
     const { children, host, log, options, role } = this.needs
-    // An earlier release would only repeat its request.
-    if (!role.isRoot || options.strict !== undefined || speaks < levelSeven || this.#hasPrecedence)
-      return false
+    if (!role.isRoot || options.strict !== undefined || this.#hasPrecedence) return false
     const common = log.commonWith(lineage)
     // Unrelated logs are ranked by their ages.
     if (common === 0) return false

@@ -47,7 +47,6 @@ export interface Forks {
   ): Pick<ServerMessageOf<'AUTHENTICATION_SUCCESS'>, 'age' | 'revoked'>
   /** Whether our log has accounts or ACLs, against which a server with an unrelated log must check its entries. */
   hasRules(): boolean
-  originOf(requester: Authenticate | Check): Check['origin']
   /** At the root: why the requester may not join. If its tree ranks higher, we begin to join it at `address`. */
   whyRefuse(requester: Authenticate | Check, address: Address | undefined): RefusalReason | undefined
   /** Whether to refuse a join that the root has granted, so that the requester's log wins a merge instead. */

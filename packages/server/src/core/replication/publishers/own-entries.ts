@@ -43,9 +43,6 @@ export interface OwnEntriesNeeds extends Pick<Shared, 'platform' | 'random' | 's
 
 export class OwnEntries implements LogProjection {
   #count = 0
-  /** The number and topic of the last message from `publishActivity`. */
-  #lastMessageN = -1
-  #lastTopic: string | undefined
   readonly #waiting = new Map<number, WhenApplied>()
 
   constructor(private readonly needs: OwnEntriesNeeds) {}
@@ -70,16 +67,7 @@ export class OwnEntries implements LogProjection {
     let n = ++this.#count
     // Skip numbers that are already taken, as in `#publish`.
     while (!uplink.publishMessage(self.publisher, n, message)) n = ++this.#count
-    this.#lastTopic = message.topic
-    return (this.#lastMessageN = n)
-  }
-
-  /**
-   * Whether a message to this topic might be batched with this server's previous entry. If false, it begins a new batch
-   * at every server.
-   */
-  mayContinueRun(topic: string | undefined): boolean {
-    return this.#lastMessageN !== this.#count || this.#lastTopic === topic
+    return n
   }
 
   /** Publishes a batch of messages. @param topics must give a topic for every message */

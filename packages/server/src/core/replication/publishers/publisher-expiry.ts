@@ -17,9 +17,8 @@ import {
   type PublisherMark,
   type Timestamp,
 } from '@jwp/protocol'
-import { levelSix, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
+import { publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
 import type { Shared } from '../../base/shared.js'
-import type { LevelGate } from '../levels/level-gate.js'
 import type { LogFollower } from '../log/log-follower.js'
 import type { Log } from '../log/log.js'
 import type { OutboundQueue } from '../log/outbound-queue.js'
@@ -56,7 +55,6 @@ export interface PublisherExpiryNeeds extends Pick<Shared, 'options' | 'self' | 
   readonly log: Log
   readonly queue: Pick<OutboundQueue, 'lowest' | 'publishers'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
-  readonly levelGate: Pick<LevelGate, 'open'>
   readonly restoration: Pick<NumberRestoration, 'appended' | 'restore'>
 }
 
@@ -181,9 +179,6 @@ export class PublisherExpiry implements LogFollower, TreeListener {
     }
     if (old.length === 0) return
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
-    // Try to raise the feature level to 6, which persists the last sequence numbers of expired publishers. If that is
-    // not allowed, they still expire, but their numbers are remembered only in memory.
-    this.needs.levelGate.open(levelSix)
     ownEntries.publishJson('expire', old, () => {
       this.#busyUntilMs = 0
     })

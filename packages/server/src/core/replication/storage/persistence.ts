@@ -13,7 +13,6 @@ import type { Effects } from '../../base/outbox.js'
 import type { Shared } from '../../base/shared.js'
 import type { Commit } from '../commit/commit.js'
 import type { ClusterLevel } from '../levels/cluster-level.js'
-import type { SupportedLevels } from '../levels/supported-levels.js'
 import type { LogFollower } from '../log/log-follower.js'
 import type { LogProjections } from '../log/log-projection.js'
 import type { LogStore } from '../log/log-store.js'
@@ -67,7 +66,6 @@ export interface PersistenceNeeds extends Pick<Shared, 'options' | 'time' | 'tur
   readonly outbox: Effects<StoreEffect>
   readonly commit: Pick<Commit, 'index' | 'learned' | 'stored'>
   readonly clusterLevel: Pick<ClusterLevel, 'at'>
-  readonly supportedLevels: Pick<SupportedLevels, 'hadServerAt' | 'oldest'>
   readonly log: Log
   readonly queue: Pick<OutboundQueue, 'journal' | 'restored'>
   readonly projections: Pick<LogProjections, 'restart'>
@@ -107,8 +105,6 @@ export class Persistence implements LogFollower {
   #storedIndex: LogIndex
   #commit: LogIndex = 0
   #highestEpochNumber = 0
-  /** The stored value of `supportedLevels.oldest`. Undefined until it is written with the first change. */
-  #oldestLevel: number | undefined
   #restart: StoredBase | undefined
   #drop: Writable<BaseAdvance> | undefined
 
@@ -148,7 +144,7 @@ export class Persistence implements LogFollower {
    * so that entries are freed when the log drops them.
    */
   restore(state: StoredState | undefined): void {
-    const { log, queue, terms, commit, followers, projections, host, supportedLevels } = this.needs
+    const { log, queue, terms, commit, followers, projections, host } = this.needs
     if (!this.isOn) return
     if (state !== undefined) {
       const { base } = state
@@ -161,9 +157,7 @@ export class Persistence implements LogFollower {
       this.#commit = Math.min(state.commit, log.last)
       commit.learned(this.#commit)
       this.#highestEpochNumber = state.highestEpochNumber
-      this.#oldestLevel = state.oldestLevel ?? 1
       this.strict = this.#storedStrict = state.strict
-      supportedLevels.hadServerAt(this.#oldestLevel)
       terms.saw(Math.max(state.highestEpochNumber, log.lastEpochNumber))
       for (const [publisher, index] of state.cursors)
         host.cursors.restore(publisher, Math.min(index, log.last))
@@ -338,7 +332,7 @@ export class Persistence implements LogFollower {
   }
 
   #hasChanged(): boolean {
-    const { log, terms, host, supportedLevels } = this.needs
+    const { log, terms, host } = this.needs
     return (
       log.last > Math.max(this.#end, log.base) ||
       !this.#journal.isEmpty ||
@@ -346,7 +340,6 @@ export class Persistence implements LogFollower {
       this.#isTruncated ||
       this.#drop !== undefined ||
       terms.highest > this.#highestEpochNumber ||
-      supportedLevels.oldest < (this.#oldestLevel ?? 0) ||
       this.strict !== this.#storedStrict ||
       host.cursors.hasChanged ||
       this.#isCommitWriteDue()
@@ -361,7 +354,7 @@ export class Persistence implements LogFollower {
   }
 
   #changeSince(): Omit<StoreChange, 'number'> | undefined {
-    const { log, terms, commit: committed, host, supportedLevels } = this.needs
+    const { log, terms, commit: committed, host } = this.needs
     const change: Writable<Omit<StoreChange, 'number'>> = this.#journal.take()
     if (this.#restart !== undefined) change.restart = this.#restart
     if (this.#isTruncated) change.cutTo = this.#end
@@ -374,9 +367,6 @@ export class Persistence implements LogFollower {
     const commit = committed.index
     if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isCommitWriteDue()))
       change.commit = commit
-    const { oldest } = supportedLevels
-    if (this.#oldestLevel === undefined ? Object.keys(change).length > 0 : oldest < this.#oldestLevel)
-      change.oldestLevel = this.#oldestLevel = oldest
     if (Object.keys(change).length === 0) return undefined
     this.#restart = undefined
     this.#isTruncated = this.#isProbing = false

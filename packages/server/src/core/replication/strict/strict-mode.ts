@@ -13,7 +13,6 @@ import type { StrictElection } from '../election/strict-election.js'
 import type { ChildHandover } from '../joining/child-handover.js'
 import type { StrictJoining } from '../joining/strict-joining.js'
 import type { Topology } from '../joining/topology.js'
-import type { ClusterLevel } from '../levels/cluster-level.js'
 import type { Log } from '../log/log.js'
 import type { Children } from '../tree/children.js'
 import type { Deadpool } from '../tree/deadpool.js'
@@ -26,9 +25,6 @@ import { MemberSet, type MemberSetNeeds } from './member-set.js'
 import { MoveUp, type MoveUpNeeds } from './move-up.js'
 import { QuorumCheck, type QuorumCheckNeeds } from './quorum-check.js'
 import { Takeover, type TakeoverNeeds } from './takeover.js'
-
-/** The feature level that introduced strict mode. */
-const strictLevel = 5
 
 /** Its components share these. */
 type ComponentNeeds = ArbiterNeeds &
@@ -45,7 +41,6 @@ interface OwnNeeds extends Pick<Shared, 'outbox' | 'turnChanges'> {
   readonly children: Pick<Children, 'all' | 'count' | 'drop' | 'treeSize'>
   readonly deadpool: Pick<Deadpool, 'path'>
   readonly commit: Pick<Commit, 'index'>
-  readonly clusterLevel: Pick<ClusterLevel, 'saw'>
   readonly founding: Pick<Founding, 'found'>
   readonly search: Pick<ParentSearch, 'end'>
   readonly topology: Pick<Topology, 'announce'>
@@ -77,9 +72,6 @@ export class StrictMode implements TreeListener, StrictElection, StrictJoining {
     this.blockedRoot = new BlockedRoot({ ...needs, arbiter: this.arbiter, members: this.members })
     this.moveUp = new MoveUp(needs)
     this.quorumCheck = new QuorumCheck({ ...needs, rootHasFreeSlot: () => this.#above?.hasFreeSlot === true })
-    // Require the feature level of strict mode. Older releases would ignore the mode, and this keeps them from
-    // accepting this server or opening its data folder.
-    needs.clusterLevel.saw(strictLevel)
   }
 
   get join(): StrictJoin {

@@ -1,5 +1,6 @@
 /** This server's children and their reported subtrees. No other component modifies either. */
 import { levelsOf, maxSampledMembers, type Address, type LinkId, type TreeLevels } from '@jwp/protocol'
+import { lowestLevel } from '@jwp/protocol/internal'
 import type { Shared } from '../../base/shared.js'
 import type { LinkTable } from '../links/link-table.js'
 import type { Child } from './child.js'
@@ -66,11 +67,13 @@ export class Children {
   }
 
   subtreeOf(child: Child): Subtree {
-    return this.#subtrees.get(child.link) ?? initialSubtree(child, 1, undefined)
+    return (
+      this.#subtrees.get(child.link) ?? initialSubtree(child, 1, { log: lowestLevel, speaks: child.speaks })
+    )
   }
 
   /** @param size servers in its subtree, including itself */
-  add(child: Child, size: number, levels?: TreeLevels): void {
+  add(child: Child, size: number, levels: TreeLevels): void {
     this.#children.set(child.link, child)
     this.#subtrees.set(child.link, initialSubtree(child, size, levels))
   }
@@ -148,7 +151,7 @@ export class Children {
   }
 }
 
-function initialSubtree({ address }: Child, size: number, levels: TreeLevels | undefined): Subtree {
+function initialSubtree({ address }: Child, size: number, levels: TreeLevels): Subtree {
   return {
     ...{ size, members: [address], unknownPeers: [], isDraining: false },
     levels: levelsOf(address.name, levels),

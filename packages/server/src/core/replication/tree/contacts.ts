@@ -74,7 +74,8 @@ export class Contacts {
   bestOf(variants: readonly Address[]): Address {
     const best = variants.find((address) => !this.isRefused(address))
     if (best !== undefined) return best
-    for (const address of variants) this.#refused.delete(keyOf(address))
+    // A sole address stays marked, so that a newer secret from another server can replace it.
+    if (variants.length > 1) for (const address of variants) this.#refused.delete(keyOf(address))
     return variants[0]!
   }
 

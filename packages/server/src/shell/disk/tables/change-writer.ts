@@ -99,7 +99,6 @@ export class ChangeWriter {
     if (drop !== undefined) yield* this.#drop(drop)
     if (commit !== undefined) this.#facts.set('commit', commit)
     if (highestEpochNumber !== undefined) this.#facts.set('epoch', highestEpochNumber)
-    if (change.oldestLevel !== undefined) this.#facts.set('oldest-level', change.oldestLevel)
     if (change.strict !== undefined) this.#facts.set('strict', change.strict)
     if (change.queued !== undefined || change.unqueued !== undefined)
       queue.change(change.queued ?? [], change.unqueued ?? [])

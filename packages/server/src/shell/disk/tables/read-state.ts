@@ -65,14 +65,12 @@ export function readContents(tables: Tables): FolderContents {
     if (end < base.index) throw new DamagedData(`the log ends at ${end}, before its base ${base.index}`)
     const blocks = new LogBlocks(tables, [...tables.log.getKeys({})], base.index, end)
     const queue = readQueue(tables)
-    const oldestLevel = fact(tables, 'oldest-level', count)
     const strict = fact(tables, 'strict', strictFact)
     const state: StoredState = {
       base,
       runs: [],
       commit: fact(tables, 'commit', count) ?? 0,
       highestEpochNumber: fact(tables, 'epoch', count) ?? 0,
-      ...(oldestLevel === undefined ? {} : { oldestLevel }),
       ...(strict && { strict: { ...strict, member: asServerId(strict.member) } }),
       queue: queue.runs,
       cursors: numbersOf(tables.cursors),

@@ -22,8 +22,6 @@ export interface CopierNeeds extends StorageParts {
   readonly remoteReads: Pick<RemoteReads, 'advance' | 'outdate'>
 }
 
-const level = 3
-const levelOfReads = 5
 const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100
@@ -103,7 +101,7 @@ export class Copier implements TreeListener {
     if (this.needs.quarantine.isOn) this.#forgetUnscreened()
     this.#caughtUpAt = lineageEnd(answer.rootLineage)
     this.#parentAges = undefined
-    this.#attached(link, answer.speaks ?? 1)
+    this.#attached(link)
   }
 
   becameRoot(): void {
@@ -112,7 +110,7 @@ export class Copier implements TreeListener {
   }
 
   childJoined({ child }: ChildJoined): void {
-    this.#attached(child.link, child.speaks, this.needs.history.agesForCopy)
+    this.#attached(child.link, this.needs.history.agesForCopy)
   }
 
   linkGone(link: LinkId): void {
@@ -219,11 +217,9 @@ export class Copier implements TreeListener {
     this.#parentAges = undefined
   }
 
-  #attached(link: LinkId, speaks: number, ages?: readonly AgeMark[]): void {
-    const { options, links, log } = this.needs
-    const common = Math.min(speaks, options.newestLevel ?? Infinity)
-    if (common < level) return
-    this.#sources.add(link, common >= levelOfReads)
+  #attached(link: LinkId, ages?: readonly AgeMark[]): void {
+    const { links, log } = this.needs
+    this.#sources.add(link)
     this.#invalidate()
     if (log.base > 0 || this.#foreign.length > 0 || ages !== undefined)
       links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign, ...(ages && { ages }) })

@@ -10,7 +10,7 @@ import type { Excerpt, ExcerptNeeds, ExcerptRequest } from './excerpts.js'
 import type { Sources } from './sources.js'
 
 export interface RemoteReadsNeeds extends ExcerptNeeds {
-  readonly sources: Pick<Sources, 'ask' | 'readers' | 'reply'>
+  readonly sources: Pick<Sources, 'ask' | 'hasNeighbours' | 'neighbours' | 'reply'>
   readonly absent: AbsentServers
 }
 
@@ -55,7 +55,7 @@ export class RemoteReads {
    * @param awaitsRestarts also count servers that may restart from their disks
    */
   isPossible(awaitsRestarts: boolean): boolean {
-    return this.needs.sources.readers().length > 0 || this.needs.absent.mayReturn(awaitsRestarts)
+    return this.needs.sources.hasNeighbours || this.needs.absent.mayReturn(awaitsRestarts)
   }
 
   /** Whether servers that are currently absent may still supply messages that this answer lacks. */
@@ -97,7 +97,7 @@ export class RemoteReads {
    */
   serve(link: LinkId, request: ServerMessageOf<'HISTORY_READ'>): void {
     const { sources, absent } = this.needs
-    this.#gather(request, ownExcerpt(this.needs, request), sources.readers(link), (excerpt) => {
+    this.#gather(request, ownExcerpt(this.needs, request), sources.neighbours(link), (excerpt) => {
       const isProvisional = excerpt.isProvisional || absent.mayReturn(false)
       const { nonce } = request
       sources.reply(link, { type: 'HISTORY_EXCERPT', nonce, ...encodeExcerpt({ ...excerpt, isProvisional }) })
@@ -132,7 +132,7 @@ export class RemoteReads {
       this.#queuedBytes -= read.bytes
       this.#inFlight++
       const changes = this.#changes
-      this.#gather(read.request, emptyExcerpt(read.request), sources.readers(), (excerpt) => {
+      this.#gather(read.request, emptyExcerpt(read.request), sources.neighbours(), (excerpt) => {
         this.#inFlight--
         this.revision++
         read.excerpt = excerpt

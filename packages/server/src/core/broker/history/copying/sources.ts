@@ -36,8 +36,6 @@ export class Sources {
   readonly #offers = new Map<LinkId, Offer>()
   /** Unanswered requests, by nonce. The loss of a link answers them too. */
   readonly #open = new Map<number, { readonly link: LinkId; readonly then: OnReply }>()
-  /** The neighbours that can answer requests for messages which this server has evicted. */
-  readonly #readers = new Set<LinkId>()
   #nonce = 0
   /** Replies that wait for their link to drain. */
   #held: (readonly [LinkId, ServerMessage])[] = []
@@ -48,34 +46,28 @@ export class Sources {
     return this.#offers.size > 0
   }
 
-  readers(except?: LinkId): LinkId[] {
-    return [...this.#readers].filter((link) => link !== except)
-  }
-
-  add(link: LinkId, servesReads: boolean): void {
-    if (servesReads) this.#readers.add(link)
+  add(link: LinkId): void {
     this.#offers.set(link, noOffer)
   }
 
   /** @returns whether the link led to a known neighbour */
   remove(link: LinkId): boolean {
     if (!this.#offers.delete(link)) return false
-    this.#readers.delete(link)
     for (const [nonce, open] of [...this.#open]) if (open.link === link) this.#answered(link, nonce)
     return true
   }
 
   flood(message: ServerMessage, except?: LinkId): void {
-    for (const link of this.#others(except)) this.needs.links.send(link, message)
+    for (const link of this.neighbours(except)) this.needs.links.send(link, message)
   }
 
   /** Asks every neighbour but `except` which history ranges its branch has. */
   survey(then: (offer: Offer) => void, except?: LinkId): void {
-    const links = this.#others(except)
+    const links = this.neighbours(except)
     let left = links.length + 1
     const answered = (): void => {
       if (--left > 0) return
-      const offers = this.#others(except).map((link) => this.#offers.get(link)!)
+      const offers = this.neighbours(except).map((link) => this.#offers.get(link)!)
       then({ disk: union(...offers.map((it) => it.disk)), memory: union(...offers.map((it) => it.memory)) })
     }
     for (const link of links) this.ask(link, { type: 'HISTORY_QUERY' }, answered)
@@ -83,7 +75,7 @@ export class Sources {
   }
 
   fetch({ range, disk, omit }: FetchRequest, then: (part?: Part) => void, except?: LinkId): void {
-    const link = this.#others(except).find((it) => hasEnd(this.#offers.get(it)![mediumOf(disk)], range))
+    const link = this.neighbours(except).find((it) => hasEnd(this.#offers.get(it)![mediumOf(disk)], range))
     if (link === undefined) return then()
     this.ask(link, { type: 'HISTORY_FETCH', range, disk, omit }, (reply) =>
       then(reply?.type === 'HISTORY_PART' ? reply.part : undefined),
@@ -152,7 +144,7 @@ export class Sources {
     this.#held = this.#held.filter(([link]) => isBlocked(link))
   }
 
-  #others(except: LinkId | undefined): LinkId[] {
+  neighbours(except?: LinkId): LinkId[] {
     return [...this.#offers.keys()].filter((link) => link !== except)
   }
 
