@@ -228,7 +228,8 @@ test('a session that is resumed at another server continues where it stopped', a
   const broadcast = await eventually('it comes back', () =>
     before.lines.find((line) => line['command'] === 'ACTIVITY_BROADCAST'),
   )
-  t.like(broadcast, { publisher: welcome['publisher'], n: 1, index: Number(welcome['at']) + 1 })
+  // The feature level precedes the log's first message.
+  t.like(broadcast, { publisher: welcome['publisher'], n: 1, index: Number(welcome['at']) + 2 })
   before.socket.destroy()
   const other = await new RawClient(t, root).loginAnonymously()
   other.send({ command: 'ACTIVITY_MESSAGE', activity: { n: 'missed' } })

@@ -58,6 +58,8 @@ const large = (topic: string) => (k: number) => ({ topic, activity: { k, text: '
 
 test('turn work: retained messages are applied over several turns, and as many plain ones in one', (t) => {
   const { lone, turnsOf, publish } = setUp()
+  // The first message also logs the feature level.
+  publish(1, () => ({ topic: 'first' }))
   t.is(
     most(
       turnsOf(() => publish(4_000, (k) => ({ topic: `a/${k}` }))),
