@@ -40,6 +40,7 @@ test('an empty, oversized or missing secret file gives a clear error', (t) => {
   t.throws(() => readSecretFile(fileWith(t, '')), { message: /is empty: expected a secret/ })
   t.throws(() => readSecretFile(fileWith(t, '\nsecond')), { message: /is empty: expected a secret/ })
   t.throws(() => readSecretFile(fileWith(t, 'x'.repeat(70_000))), { message: /too long for a secret/ })
+  t.throws(() => readSecretFile(fileWith(t, 'a\0b\0\n\0')), { message: /UTF-16 without a byte order mark/ })
   t.throws(() => readSecretFile('/nowhere/at/all'), { message: /cannot read the secret file .*ENOENT/ })
 })
 

@@ -21,6 +21,8 @@ export function readSecretFile(path: string): string {
   const text = legacyHookDecode(bytes)
   const end = text.search(/[\r\n]/)
   const secret = end === -1 ? text : text.slice(0, end)
+  if (secret.includes('\0'))
+    throw invalidFile(`${path} is binary, or UTF-16 without a byte order mark: save it as UTF-8`)
   if (secret === '') throw invalidFile(`the first line of ${path} is empty: expected a secret`)
   if (end === -1 && bytes.length === mostBytes)
     throw invalidFile(`the first line of ${path} is too long for a secret`)
