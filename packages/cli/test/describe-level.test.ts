@@ -21,3 +21,10 @@ test("jwp level takes a server's feature level from its own status, and relies o
     'Servers without support for level 8: a, c. Upgrade JWP on them.',
   ])
 })
+
+test('jwp level predicts a rise only if the servers make one by themselves', (t) => {
+  const lastLine = (level: number, speaks: number) =>
+    describeLevel({ level, speaks, newest: 8, behind: [], servers: [], unanswered: [] }).split('\n').at(-1)!
+  t.regex(lastLine(7, 8), /within a minute/)
+  t.regex(lastLine(1, 7), /when the first of them is upgraded/)
+})

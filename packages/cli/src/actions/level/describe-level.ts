@@ -1,3 +1,4 @@
+import { lowestLevel } from '@jwp/protocol/internal'
 import type { LevelAnswer } from '@jwp/server/internal'
 import { plain } from '../../shared/terminal/palette.js'
 import { textColumns } from '../../shared/terminal/text-columns.js'
@@ -14,9 +15,14 @@ export function describeLevel({ level, speaks, behind, newest, servers, unanswer
   ]
   if (behind.length > 0)
     lines.push(`Servers without support for level ${newest}: ${behind.join(', ')}. Upgrade JWP on them.`)
+  // Servers that support only the lowest level or less raise no level by themselves.
+  const when =
+    speaks > lowestLevel
+      ? 'within a minute, unless they run with --level keep'
+      : 'when the first of them is upgraded'
   if (speaks > level)
     lines.push(
-      `All ${unanswered.length > 0 ? 'connected ' : ''}servers support level ${speaks}. It turns on within a minute, unless they run with --level keep, or now with "jwp level ${speaks}". Older versions can then no longer join.`,
+      `All ${unanswered.length > 0 ? 'connected ' : ''}servers support level ${speaks}. It turns on ${when}, or now with "jwp level ${speaks}". Older versions can then no longer join.`,
     )
   return lines.join('\n')
 }
