@@ -82,7 +82,7 @@ async function freeDisk({ deployment, host }: Strike): Promise<void> {
   if (deployment.server(host).isGone) await deployment.startServer(host)
 }
 
-/** The default mode has a single clock. */
+/** The available mode has a single clock. */
 const clockHostOf = ({ deployment: { jwp }, host }: Strike): Host =>
   jwp.clockHosts.includes(host) ? host : jwp.clockHosts[0]!
 

@@ -25,7 +25,7 @@ export function reportOf(
 ): { readonly text: string; readonly hasPassed: boolean } {
   const trends = run.minutes < trendFromMinutes ? [] : trendsOf(run)
   const hasPassed = verdict.violations.length === 0 && trends.every(({ isFlat }) => isFlat)
-  const mode = [run.isStrict ? 'strict' : 'default', ...(run.upgrades ? ['upgrade'] : [])].join(', ')
+  const mode = [run.isStrict ? 'strict' : 'available', ...(run.upgrades ? ['upgrade'] : [])].join(', ')
   const lines = [
     `Seed ${run.seed} (${mode}), ${run.minutes} minutes, ${run.faults.length} faults: ` +
       `${number(verdict.clients)} clients, ${number(verdict.messages)} messages, ${number(verdict.receipts)} receipts`,

@@ -6,7 +6,7 @@ import {
   connects,
   fault,
   gets,
-  inDefaultMode,
+  inAvailableMode,
   inStrictMode,
   lampIsOnline,
   members,
@@ -24,7 +24,7 @@ const jobOfEndedConnection = "repeated: a job, and its member's connection has e
 
 for (const [mode, judge] of [
   ['strict mode', inStrictMode],
-  ['the default mode', inDefaultMode],
+  ['the available mode', inAvailableMode],
 ] as const) {
   const title = (text: string): string => `rehearsal audit in ${mode}: ${text}`
 

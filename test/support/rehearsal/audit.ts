@@ -1,6 +1,6 @@
 /** Judges a rehearsal by what its clients saw. A finding is a violation unless an allowance of the run's mode covers it. */
 import { commonAllowances } from './common-allowances.js'
-import { defaultModeAllowances } from './default-mode-allowances.js'
+import { availableModeAllowances } from './available-mode-allowances.js'
 import { overlap, type Finding, type Wait } from './findings.js'
 import { longestWaitMs } from './limits.js'
 import { messageFindings } from './message-findings.js'
@@ -36,7 +36,7 @@ export function audit(
   const timelines = new Timelines(observations)
   const reaches = faults.map((fault) => new Reach(fault, isStrict))
   const waits = [...waitsOf(timelines)]
-  const allowances = [...commonAllowances, ...(isStrict ? [] : defaultModeAllowances)]
+  const allowances = [...commonAllowances, ...(isStrict ? [] : availableModeAllowances)]
   const violations = [] as Finding[]
   const allowed = new Map<string, number>()
   for (const finding of [

@@ -82,5 +82,5 @@ function judge(isStrict: boolean, observations: Observation[], faults: InjectedF
 
 export const inStrictMode = (seen: Observation[], ...faults: InjectedFault[]): string[] =>
   judge(true, seen, faults)
-export const inDefaultMode = (seen: Observation[], ...faults: InjectedFault[]): string[] =>
+export const inAvailableMode = (seen: Observation[], ...faults: InjectedFault[]): string[] =>
   judge(false, seen, faults)

@@ -1,4 +1,4 @@
-/** The further allowances of the default mode. Each is a condition in the README's table of guarantees. */
+/** The further allowances of the available mode. Each is a condition in docs/reference/partitions.md. */
 import { faultAllowance, type Allowance } from './allowance.js'
 import { overlap, type Finding, type Span } from './findings.js'
 import { inFlightMs, longestWaitMs, noticeMs } from './limits.js'
@@ -65,7 +65,7 @@ function isLostInOverflow({ message, readers, due }: Finding<'lost'>, reach: Rea
   })
 }
 
-export const defaultModeAllowances: readonly Allowance[] = [
+export const availableModeAllowances: readonly Allowance[] = [
   faultAllowance(
     ['not in total order'],
     'readers on both sides of a partition of more than 1.15 s',
