@@ -74,7 +74,7 @@ export class Clients {
     if (gone !== undefined) throw new Error(`${gone.name} has exited: ${gone.printed.slice(-2_000)}`)
   }
 
-  /** Reads at every server what it stores of the tenant's messages, and perhaps the devices' retained messages. */
+  /** Reads at every server what it stores of the tenant's messages, and perhaps also the final state. */
   async readStores(...also: 'devices'[]): Promise<void> {
     await this.site.client.run(this.#commandOf('store-reader', also), trustingTheCa)
   }
@@ -127,6 +127,7 @@ export class Clients {
     this.record(user, {
       saw: 'subscribed',
       streams: devices.map((name) => `state/${name}`),
+      audience: 'states',
       isUninformed: true,
     })
     createInterface(nodeRed.child.stdout!).on('line', (line) => {

@@ -15,6 +15,8 @@ export interface Strike extends Pick<PlannedFault, 'forMs' | 'cutsClients'> {
   readonly isStrict: boolean
   /** The servers' `retention-bytes`. */
   readonly logBytes: number
+  /** To be called when the planned duration is over. */
+  readonly onRepair: () => void
 }
 
 export interface Fault {
@@ -34,6 +36,7 @@ const between =
   async (strike) => {
     await begin(strike)
     await pause(strike.forMs)
+    strike.onRepair()
     await end(strike)
   }
 

@@ -9,7 +9,7 @@ import type { Host } from '#support/reference/host.js'
 import { inCheckout } from '#support/reference/paths.js'
 import { proxyPorts } from '#support/reference/proxies.js'
 import type { Recorder } from '#support/rehearsal/observations.js'
-import { aclRules, deviceNames, users } from './population.js'
+import { aclRules, deviceNames, keptStream, users } from './population.js'
 
 const jwpFile = inCheckout('packages/cli/bin/jwp.js')
 /** The operator API takes bodies of up to 16 KiB. */
@@ -39,6 +39,7 @@ export class Operator {
     await this.#applyAcl([])
     for (const filter of ['socket.io/#', 'tenant/#'])
       await this.run('retention', 'set', filter, '--age', '5min')
+    await this.run('retention', 'set', keptStream, '--age', '2d')
   }
 
   run(...argv: string[]): Promise<string> {

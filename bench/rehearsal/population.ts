@@ -12,6 +12,10 @@ export const oneShotEveryMs = 1_500
 
 export const webPort = 3000
 
+/** A retention policy keeps this stream for the whole run. Its topic has the same name. */
+export const keptStream = 'chat/chatter-1'
+export const counterTopic = 'counter'
+
 export const users = {
   commander: ['commander'],
   shared: ['shared-1', 'shared-2'],
@@ -72,6 +76,10 @@ export function aclRules(guests: readonly string[] = []): object[] {
     ...named(...workers).map((who) => ({ verdict: 'allow', may: 'group', filter: 'workers', who })),
     ...allow('tenant/#', named(...tenant, ...archive, ...inspector)),
     ...allow('chat/#', named(...chatters, ...users.listener, ...pages)),
+    ...allow(counterTopic, named(...chatters)),
+    ...named(...inspector).flatMap((who) =>
+      [keptStream, '$presence'].map((filter) => ({ verdict: 'allow', may: 'subscribe', filter, who })),
+    ),
     ...allow('socket.io/#', named(...webServers)),
   ]
 }

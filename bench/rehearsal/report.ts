@@ -56,22 +56,17 @@ function trendLine({ server, column, reference, medians, isFlat }: Trend): strin
 
 const timeOf = (unixMs: number): string => new Date(unixMs).toISOString().slice(11, 23)
 
-function interruptionLines({ faults }: RunRecord, { interruptionsMs, droppedMs }: Verdict): string[] {
+function interruptionLines({ faults }: RunRecord, { interruptionsMs, stallsMs }: Verdict): string[] {
   const row = (title: string, cells: readonly string[]): string =>
     title.padEnd(72) + cells.map((cell) => cell.padStart(10)).join('')
   const secondsOf = (waits: ReadonlyMap<string, number>, names: RegExp): string =>
     (Math.max(0, ...[...waits].flatMap(([name, ms]) => (names.test(name) ? [ms] : []))) / 1_000).toFixed(1)
   return [
-    row('Longest waits in seconds, and connections dropped elsewhere', [
-      ...Object.keys(populations),
-      'dropped',
-    ]),
+    row('Longest waits in seconds', ['commits', ...Object.keys(populations)]),
     ...faults.map(({ title, fromMs }, k) =>
       row(`${timeOf(fromMs).slice(0, 8)} ${title}`, [
+        (stallsMs[k]! / 1_000).toFixed(1),
         ...Object.values(populations).map((names) => secondsOf(interruptionsMs[k]!, names)),
-        number(
-          droppedMs.filter((atMs) => atMs >= fromMs && atMs < (faults[k + 1]?.fromMs ?? Infinity)).length,
-        ),
       ]),
     ),
   ]

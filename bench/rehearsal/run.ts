@@ -30,6 +30,8 @@ const evictsDuringMs = 10_000
 const sampleEveryMs = 15_000
 /** How long the clients have to get all their messages after the last one was sent. */
 const settleWithinMs = 180_000
+/** These violations can disappear when outstanding messages arrive. */
+const passingKinds: readonly string[] = ['lost', 'stranded', 'wrong last view', 'missing will', 'wrong room']
 
 export class Rehearsal {
   readonly #deployment: JwpDeployment
@@ -55,7 +57,7 @@ export class Rehearsal {
     this.#operator = new Operator(this.#deployment)
     this.#clients = new Clients(
       this.#deployment.site,
-      { passwordsFile: this.#operator.passwordsFile, devices, rate, seed },
+      { passwordsFile: this.#operator.passwordsFile, devices, rate, seed, isStrict },
       out,
     )
   }
@@ -216,6 +218,7 @@ export class Rehearsal {
     ].join(' ')
     this.#say(title)
     const fromMs = Date.now()
+    const repair: { repairMs?: number } = {}
     try {
       const { isStrict } = this.options
       await fault.inject({
@@ -226,9 +229,12 @@ export class Rehearsal {
         cutsClients,
         isStrict,
         logBytes: logBytesOf(this.options),
+        onRepair: () => {
+          if (forMs > 0) repair.repairMs = Date.now()
+        },
       })
     } finally {
-      this.#faults.push({ kind, title, fromMs, toMs: Date.now(), ...reach })
+      this.#faults.push({ kind, title, fromMs, toMs: Date.now(), ...repair, ...reach })
       this.#save()
     }
   }
@@ -268,7 +274,7 @@ export class Rehearsal {
       await pause(10_000)
       await this.#clients.collect()
       const { violations } = await auditFolder(this.out)
-      if (!violations.some(({ kind }) => ['lost', 'stranded', 'wrong last view'].includes(kind))) break
+      if (!violations.some(({ kind }) => passingKinds.includes(kind))) break
     }
     await this.#clients.readStores('devices')
   }

@@ -5,6 +5,7 @@ import {
   connects,
   fault,
   gets,
+  ignoringCauses,
   inAvailableMode,
   inStrictMode,
   lampIsOnline,
@@ -17,6 +18,9 @@ import {
 } from '../support/rehearsal/examples.js'
 import type { InjectedFault, Observation } from '../support/rehearsal/observations.js'
 
+const available = ignoringCauses(inAvailableMode)
+const strict = ignoringCauses(inStrictMode)
+
 /** Only `cause` allows the findings, and only in the available mode. */
 function allowedOnlyBy(
   t: ExecutionContext,
@@ -26,11 +30,11 @@ function allowedOnlyBy(
   ...others: InjectedFault[]
 ): void {
   t.deepEqual(
-    inAvailableMode(seen, cause),
+    available(seen, cause),
     kinds.map((kind) => `1 ${kind}: ${condition}`),
   )
-  t.deepEqual(inStrictMode(seen, cause), kinds)
-  for (const other of others) t.deepEqual(inAvailableMode(seen, other), kinds, JSON.stringify(other))
+  t.deepEqual(strict(seen, cause), kinds)
+  for (const other of others) t.deepEqual(available(seen, other), kinds, JSON.stringify(other))
 }
 
 const ann = connects(0, 'ann', 'gamma')
@@ -118,9 +122,9 @@ test('rehearsal audit: only an MQTT client that has changed sides may get a mess
     fault('partition', 99, 110, 'gamma'),
     fault('partition', 99, 100, 'alpha'),
   )
-  t.deepEqual(inAvailableMode(twice('alpha'), partition), ['repeated'])
+  t.deepEqual(available(twice('alpha'), partition), ['repeated'])
   t.deepEqual(
-    inAvailableMode(
+    available(
       twice('beta').map((each) => ({ ...each, isMqtt: false })),
       partition,
     ),
@@ -141,7 +145,7 @@ test('rehearsal audit: only an MQTT publisher that has changed sides may be reor
     partition,
     fault('partition', 99, 108, 'alpha'),
   )
-  t.deepEqual(inAvailableMode(seen('gamma'), partition), ['reordered'])
+  t.deepEqual(available(seen('gamma'), partition), ['reordered'])
 })
 
 test("rehearsal audit: a live device's will may come after 30 s of its own server's partition", (t) => {
@@ -174,7 +178,7 @@ test("rehearsal audit: a banned user's message may arrive only at the lone serve
 
 test('rehearsal audit: an overflow allows the loss of what had to cross it, if the reader is told', (t) => {
   const silent = [ann, ...reader('bob'), ...sends(100, 1)]
-  t.deepEqual(inAvailableMode(silent, overflow), ['lost'])
+  t.deepEqual(available(silent, overflow), ['lost'])
   allowedOnlyBy(
     t,
     [...silent, at(110, 'bob', { saw: 'new-session' })],
@@ -183,7 +187,7 @@ test('rehearsal audit: an overflow allows the loss of what had to cross it, if t
     fault('long-partition', 90, 105, 'gamma'),
     fault('overflowing-partition', 90, 105, 'beta'),
   )
-  t.deepEqual(inAvailableMode([...silent, at(140, 'bob', { saw: 'gap' })], overflow), ['lost', 'gap'])
+  t.deepEqual(available([...silent, at(140, 'bob', { saw: 'gap' })], overflow), ['lost', 'gap'])
 })
 
 test('rehearsal audit: an overflow does not excuse a silent loss 18 minutes before it', (t) => {
@@ -192,7 +196,7 @@ test('rehearsal audit: an overflow does not excuse a silent loss 18 minutes befo
     ['new-session', 'ended session'],
   ] as const)
     t.deepEqual(
-      inAvailableMode(
+      available(
         [
           ann,
           ...reader('bob'),
@@ -209,7 +213,7 @@ test('rehearsal audit: an overflow does not excuse a silent loss 18 minutes befo
 
 test('rehearsal audit: a session that an overflow ends also loses what was sent while its device slept', (t) => {
   const judged = (sent: number) =>
-    inAvailableMode(
+    available(
       [
         ...[ann, ...reader('bob'), ...sends(100, 1), ...sends(sent, 1, 'eve')],
         ...[...sleeps(50, 200, 'bob', true), at(201, 'bob', { saw: 'new-session' })],
@@ -233,7 +237,7 @@ test('rehearsal audit: an overflow does not allow ending a session for which not
     gets(11, 'bob', 1),
     at(110, 'bob', { saw: 'new-session' }),
   ]
-  t.deepEqual(inAvailableMode(seen, overflow), ['ended session'])
+  t.deepEqual(available(seen, overflow), ['ended session'])
 })
 
 test('rehearsal audit: an uninformed reader may lose other messages after an overflow only as it reconnects', (t) => {
@@ -244,10 +248,10 @@ test('rehearsal audit: an uninformed reader may lose other messages after an ove
     gets(106, 'bob', 1),
     ...sends(118, 1, 'eve'),
   ]
-  t.deepEqual(inAvailableMode([...seen, ...reconnects(117, 'bob', 'alpha', 122)], overflow), [
+  t.deepEqual(available([...seen, ...reconnects(117, 'bob', 'alpha', 122)], overflow), [
     `1 lost: ${overflowed}`,
   ])
-  t.deepEqual(inAvailableMode([...seen, ...reconnects(300, 'bob')], overflow), ['lost'])
+  t.deepEqual(available([...seen, ...reconnects(300, 'bob')], overflow), ['lost'])
 })
 
 test('rehearsal audit: an overflow may repeat its own messages at the lone server', (t) => {

@@ -6,6 +6,7 @@ import {
   connects,
   fault,
   gets,
+  ignoringCauses,
   inAvailableMode,
   inStrictMode,
   lampIsOnline,
@@ -14,6 +15,7 @@ import {
   reconnects,
   sends,
   sleeps,
+  stalls,
   status,
 } from '../support/rehearsal/examples.js'
 import type { Observation } from '../support/rehearsal/observations.js'
@@ -23,8 +25,8 @@ const afterOutage = 'delayed: until 30 s after an outage of its balancer or of a
 const jobOfEndedConnection = "repeated: a job, and its member's connection has ended"
 
 for (const [mode, judge] of [
-  ['strict mode', inStrictMode],
-  ['the available mode', inAvailableMode],
+  ['strict mode', ignoringCauses(inStrictMode)],
+  ['the available mode', ignoringCauses(inAvailableMode)],
 ] as const) {
   const title = (text: string): string => `rehearsal audit in ${mode}: ${text}`
 
@@ -221,7 +223,8 @@ for (const [mode, judge] of [
           ...[...lampIsOnline, status(100, 'offline 1')],
           at(sentAt, 'lamp', { saw: 'sent', stream: 'state/lamp', n: 1 }),
           at(104, 'lamp', { saw: 'acknowledged', stream: 'state/lamp', n: 1 }),
-          ...reconnects(105, 'lamp'),
+          at(105, 'lamp', { saw: 'disconnected', lagMs: 4_000 }),
+          connects(106, 'lamp', 'alpha', { attempt: 2 }),
         ])
       t.deepEqual([judged(95), judged(103)], [[], ['false will']])
     },
@@ -321,7 +324,7 @@ test('rehearsal audit: it names outdated retained values, a wrong last view and 
   const views = (...numbers: number[]) =>
     judged(shows('status', 'online 1'), ...numbers.map((n) => shows('state', `state/lamp ${n}`)))
   t.deepEqual([views(1, 2), views(2, 1), views()], [[], ['wrong last view'], ['wrong last view']])
-  t.deepEqual(judged(at(5, 'lamp', { saw: 'disconnected' })), ['stranded'])
+  t.deepEqual(judged(at(5, 'lamp', { saw: 'disconnected' })), ['dropped', 'stranded'])
   t.deepEqual(judged(sends(5, 3, 'lamp', 'state/lamp')[0]!), ['stranded'])
 })
 
@@ -339,8 +342,7 @@ test('rehearsal audit: an interruption belongs to the fault in which it began', 
   )
 })
 
-test('rehearsal audit: it counts the connections that a healthy server drops', (t) => {
-  const seen = [...members, ...reconnects(101, 'a'), ...reconnects(102, 'b')]
-  const faults = [fault('kill', 100, 110, 'alpha')]
-  t.deepEqual(audit(seen, { faults, isStrict: true, retentionMs: 30_000 }).droppedMs, [102_000])
+test('rehearsal audit: it reports the longest stall of each fault', (t) => {
+  const faults = [fault('kill', 10, 20, 'alpha'), fault('kill', 100, 110, 'alpha')]
+  t.deepEqual(audit(stalls(100, 2), { faults, isStrict: true, retentionMs: 30_000 }).stallsMs, [0, 2_000])
 })

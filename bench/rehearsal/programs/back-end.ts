@@ -3,6 +3,7 @@
  * a consumer group and with a plain subscription, which also watches the wills and the tenant. This program also runs
  * the dashboard, the one-shot publishers, the tenant and four members of the chat.
  */
+import type { Connection } from '@jwp/client'
 import { Random } from '@jwp/protocol'
 import {
   busyDevices,
@@ -14,11 +15,13 @@ import {
   usesQosTwo,
 } from '../population.js'
 import { joinChat } from './chat.js'
+import { startCounting } from './counter.js'
 import { openDashboard } from './dashboard.js'
 import { every, follow, record, recordReceipt, recordUnwanted, settings } from './harness.js'
 import { openConnection } from './library-connection.js'
 import { MqttSession } from './mqtt-session.js'
 import { OneShot } from './one-shot.js'
+import { joinRoom } from './room.js'
 import { startTenant } from './tenant.js'
 
 const states = { filter: 'dev/+/state', streams: ['state/'] }
@@ -43,24 +46,28 @@ for (const name of users.workers) {
 
 const [archive] = users.archive
 const subscription = (await openConnection(archive)).subscribe([states.filter, 'dev/+/status', 'tenant/#'])
-void subscription.forEach(({ topic, activity, past, time }) => {
+void subscription.forEach(({ topic, activity, past, time, timestamp }) => {
   const [prefix, device, leaf] = topic!.split('/') as [string, string, string]
   const text = activity['text'] as string
   if (past === 'retained') return
   if (prefix === 'tenant') recordUnwanted(archive, text, false)
-  else if (leaf === 'state') recordReceipt(archive, text)
+  else if (leaf === 'state') recordReceipt(archive, text, timestamp)
   else record(archive, { saw: 'status', device, text, publishedMs: time.getTime() })
 })
 await subscription.ready
-record(archive, { saw: 'subscribed', streams: states.streams })
+record(archive, { saw: 'subscribed', streams: states.streams, audience: 'states' })
 
 await openDashboard(users.dashboard[0])
 
 await new MqttSession(users.listener[0], { filter: 'chat/#', qos: 2, streams: ['chat/'], audience: 'chat' })
   .ready
 
-const chatters: (() => void)[] = []
-for (const name of users.chatters) chatters.push(await joinChat(await openConnection(name), name, record))
+const chatters: { name: string; connection: Connection; send: () => void }[] = []
+for (const name of users.chatters) {
+  const connection = await openConnection(name)
+  chatters.push({ name, connection, send: await joinChat(connection, name, record) })
+  await joinRoom(connection, name)
+}
 
 const random = new Random(settings.seed)
 const command = (devices: number): void => {
@@ -73,7 +80,9 @@ await follow(() => {
     every((busyEveryMs * statesPerCommand) / busyDevices, () => command(busyDevices)),
     ...users.oneShots.map((name, k) => new OneShot(name, usesQosTwo(k) ? 2 : 1).start()),
     ...settings.servers.map(startTenant),
-    ...chatters.map((send) => every(chatEveryMs, send, random.between(0, chatEveryMs))),
+    ...chatters.map(({ send }) => every(chatEveryMs, send, random.between(0, chatEveryMs))),
+    // The available mode refuses compare-and-set.
+    ...(settings.isStrict ? chatters.map(({ connection, name }) => startCounting(connection, name)) : []),
   ]
   return () => stops.forEach((stop) => stop())
 })

@@ -20,8 +20,13 @@ export function watchConnection(
 /** Subscribes to the chat. @returns a function that sends the next message */
 export async function joinChat(connection: Connection, name: string, record: Recorder): Promise<() => void> {
   const subscription = connection.subscribe('chat/#')
-  void subscription.forEach(({ activity }) =>
-    record(name, { saw: 'received', stream: activity['stream'] as string, n: activity['n'] as number }),
+  void subscription.forEach(({ activity, timestamp }) =>
+    record(name, {
+      saw: 'received',
+      stream: activity['stream'] as string,
+      n: activity['n'] as number,
+      timestamp,
+    }),
   )
   await subscription.ready
   record(name, { saw: 'subscribed', streams: ['chat/'], audience: 'chat' })

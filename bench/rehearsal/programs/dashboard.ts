@@ -6,9 +6,9 @@ import { connectMqtt } from './mqtt-connection.js'
 export function openDashboard(name: string): Promise<void> {
   const client = connectMqtt(name, {})
   const shown = new Map<string, string>()
-  client.on('message', (topic, payload) => {
+  client.on('message', (topic, payload, { retain: isRetained }) => {
     const text = payload.toString()
-    if (shown.get(topic) !== text) record(name, { saw: 'shown', topic, text })
+    if (isRetained || shown.get(topic) !== text) record(name, { saw: 'shown', topic, text, isRetained })
     shown.set(topic, text)
   })
   return new Promise((resolve) =>

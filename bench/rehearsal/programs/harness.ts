@@ -19,6 +19,7 @@ export interface ProgramSettings {
   /** The states that the whole fleet publishes per second. */
   readonly rate: number
   readonly seed: number
+  readonly isStrict: boolean
 }
 
 export const settings = JSON.parse(process.argv[2]!) as ProgramSettings
@@ -40,6 +41,14 @@ export function flush(): void {
   unwritten = ''
 }
 setInterval(flush, 500)
+
+const ticksMs = [Date.now()]
+setInterval(() => {
+  if (ticksMs.push(Date.now()) > 3) ticksMs.shift()
+}, 20)
+
+/** How long ago this process may have got the input that it handles now. Input takes up to three turns to arrive. */
+export const lagMs = (): number => Date.now() - ticksMs[0]!
 
 /** Reports that the program is ready. `start` returns the function that stops publishing. */
 export async function follow(start: () => () => void): Promise<void> {
@@ -71,6 +80,6 @@ export function recordUnwanted(client: string, text: string, isStored: boolean):
   record(client, { saw: 'unwanted', ...messageOf(text), isStored })
 }
 
-export function recordReceipt(client: string, text: string): void {
-  record(client, { saw: 'received', ...messageOf(text) })
+export function recordReceipt(client: string, text: string, timestamp?: number): void {
+  record(client, { saw: 'received', ...messageOf(text), ...(timestamp !== undefined && { timestamp }) })
 }

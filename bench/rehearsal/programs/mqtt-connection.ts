@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import { connect, type IClientOptions, type MqttClient } from 'mqtt'
 import { publicName } from '#support/reference/credentials.js'
 import { proxyPorts } from '#support/reference/proxies.js'
-import { passwordOf, record, settings } from './harness.js'
+import { lagMs, passwordOf, record, settings } from './harness.js'
 
 const attempts = new Map<string, number>()
 
@@ -22,7 +22,7 @@ export function connectMqtt(name: string, options: IClientOptions, hasStatus = f
   let attempt = 0
   let isOpen = false
   const ended = (): void => {
-    if (isOpen) record(name, { saw: 'disconnected' })
+    if (isOpen) record(name, { saw: 'disconnected', lagMs: lagMs() })
     isOpen = false
   }
   client.on('packetsend', (packet) => {
@@ -37,7 +37,13 @@ export function connectMqtt(name: string, options: IClientOptions, hasStatus = f
     // The event `close` comes some turns of the event loop later, which take seconds in a reconnect storm. The immediate
     // lets the library handle the last packets first.
     for (const event of ['end', 'error']) client.stream.once(event, () => setImmediate(ended))
-    record(name, { saw: 'connected', isMqtt: true, attempt, ...serverOf(client.stream as TLSSocket) })
+    record(name, {
+      saw: 'connected',
+      isMqtt: true,
+      attempt,
+      hasWill: hasStatus,
+      ...serverOf(client.stream as TLSSocket),
+    })
   })
   if (hasStatus)
     client.on('connect', () => client.publish(status.topic, `online ${attempt}`, { qos: 1, retain: true }))

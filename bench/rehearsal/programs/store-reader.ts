@@ -1,7 +1,24 @@
-/** Records what each server stores of the tenant's messages, and with the name `devices` of the fleet's too. It then exits. */
-import { connect } from '@jwp/client'
-import { users } from '../population.js'
+/**
+ * Records what each server stores of the tenant's messages, and exits. With the name `devices`, it also records the
+ * fleet's retained messages, the history of one stream and the users who are online.
+ */
+import { connect, type Connection } from '@jwp/client'
+import { keptStream, users } from '../population.js'
 import { flush, passwordOf, record, recordUnwanted, settings } from './harness.js'
+
+/** Small pages, so that there are many boundaries between them. */
+async function recordHistory(connection: Connection, server: string): Promise<void> {
+  const limit = 20
+  const pages = [await connection.history(keptStream, { limit })]
+  while (pages[0]!.more)
+    pages.unshift(await connection.history(keptStream, { limit, before: pages[0]!.cursor }))
+  record(server, {
+    saw: 'history',
+    stream: keptStream,
+    numbers: pages.flatMap(({ messages }) => messages.map(({ activity }) => activity['n'] as number)),
+    hasGap: pages.some(({ gap }) => gap !== undefined),
+  })
+}
 
 const [username] = users.inspector
 const readsDevices = settings.names.includes('devices')
@@ -13,6 +30,7 @@ for (const server of settings.servers) {
     secret: passwordOf(username),
     // Otherwise the library would reconnect to get its acknowledgement, and the last message could overtake others.
     maxBuffered: 1_000_000,
+    presence: readsDevices,
   })
   const values: Record<string, string> = {}
   const subscription = connection.subscribe(['tenant/#', readsDevices ? 'dev/#' : 'dev/end/+'])
@@ -25,7 +43,11 @@ for (const server of settings.servers) {
     if (topic!.startsWith('tenant/')) recordUnwanted(server, text, true)
     else values[topic!] = text
   }
-  if (readsDevices) record(server, { saw: 'retained', values })
+  if (readsDevices) {
+    record(server, { saw: 'retained', values })
+    record(server, { saw: 'online', users: [...connection.online] })
+    await recordHistory(connection, server)
+  }
   const { messages } = await connection.history('tenant/#', { limit: 1_000 })
   for (const { activity } of messages) recordUnwanted(server, activity['text'] as string, true)
   await connection.close()

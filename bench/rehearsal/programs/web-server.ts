@@ -15,7 +15,7 @@ const io = new Server(webPort, {
 let sent = 0
 const broadcast = (): void => {
   const message = { stream: `socket.io/${name}`, n: ++sent }
-  record(name, { saw: 'sent', ...message })
+  record(name, { saw: 'sent', ...message, isAssumed: true })
   // An emit has no result, so the program may rely on it.
   io.emit('news', message)
   record(name, { saw: 'acknowledged', ...message })

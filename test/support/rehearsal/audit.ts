@@ -1,14 +1,18 @@
 /** Judges a rehearsal by what its clients saw. A finding is a violation unless an allowance of the run's mode covers it. */
-import { commonAllowances } from './common-allowances.js'
 import { availableModeAllowances } from './available-mode-allowances.js'
+import { commonAllowances } from './common-allowances.js'
+import { connectionAllowances } from './connection-allowances.js'
 import { overlap, type Finding, type Wait } from './findings.js'
+import { libraryFindings } from './library-findings.js'
 import { longestWaitMs } from './limits.js'
 import { messageFindings } from './message-findings.js'
 import type { InjectedFault, Observation } from './observations.js'
 import { Reach } from './reach.js'
+import { longestStallDuring, longStalls, stallsOf } from './stalls.js'
 import { stateFindings } from './state-findings.js'
 import { Timelines } from './timelines.js'
 import { delays, waitsOf } from './waits.js'
+import { willFindings } from './will-findings.js'
 
 export interface Conditions {
   readonly isStrict: boolean
@@ -25,8 +29,8 @@ export interface Verdict {
   readonly allowed: ReadonlyMap<string, number>
   /** For each fault, each client's longest wait. */
   readonly interruptionsMs: readonly ReadonlyMap<string, number>[]
-  /** When connections ended that neither their client had closed nor a fault had struck. */
-  readonly droppedMs: readonly number[]
+  /** For each fault, the longest time without a commit. */
+  readonly stallsMs: readonly number[]
 }
 
 export function audit(
@@ -36,13 +40,21 @@ export function audit(
   const timelines = new Timelines(observations)
   const reaches = faults.map((fault) => new Reach(fault, isStrict))
   const waits = [...waitsOf(timelines)]
-  const allowances = [...commonAllowances, ...(isStrict ? [] : availableModeAllowances)]
+  const stalls = stallsOf(timelines, reaches)
+  const allowances = [
+    ...commonAllowances,
+    ...connectionAllowances,
+    ...(isStrict ? [] : availableModeAllowances),
+  ]
   const violations = [] as Finding[]
   const allowed = new Map<string, number>()
   for (const finding of [
     ...messageFindings(timelines),
     ...delays(waits),
-    ...stateFindings(timelines, reaches),
+    ...longStalls(stalls),
+    ...willFindings(timelines, reaches),
+    ...stateFindings(timelines),
+    ...libraryFindings(timelines),
   ]) {
     const allowance = allowances.find((each) => each.covers(finding, { reaches, retentionMs }))
     const key = `${finding.kind}: ${allowance?.condition}`
@@ -57,11 +69,7 @@ export function audit(
     violations: violations.sort((a, b) => a.toMs - b.toMs),
     allowed,
     interruptionsMs: interruptions(waits, faults),
-    droppedMs: clients
-      .flatMap(({ connections }) => connections)
-      .filter((each) => each.toMs < Infinity && each.isClean === undefined)
-      .filter((each) => !reaches.some((reach) => reach.severs(each)))
-      .map(({ toMs }) => toMs),
+    stallsMs: reaches.map((reach) => longestStallDuring(stalls, reach)),
   }
 }
 

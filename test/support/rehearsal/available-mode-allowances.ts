@@ -1,14 +1,9 @@
 /** The further allowances of the available mode. Each is a condition in docs/reference/partitions.md. */
 import { faultAllowance, type Allowance } from './allowance.js'
 import { overlap, type Finding, type Span } from './findings.js'
-import { inFlightMs, longestWaitMs, noticeMs } from './limits.js'
+import { briefMs, inFlightMs, keepAliveMs, longestWaitMs, noticeMs, willsHeldMs } from './limits.js'
 import { lifeOf, type Reach } from './reach.js'
 import type { Message, Notice, Timeline } from './timelines.js'
-
-/** Total order survives a partition of this length. */
-const briefMs = 1_150
-/** The cluster holds back the wills of a silent server's clients for this long. */
-const willsHeldMs = 30_000
 
 const at = (atMs: number): Span => ({ fromMs: atMs, toMs: atMs })
 
@@ -64,6 +59,18 @@ function isLostInOverflow({ message, readers, due }: Finding<'lost'>, reach: Rea
     return lifeOf(message).toMs >= Math.min(sinceMs, previous.toMs) - noticeMs
   })
 }
+
+/** Whether the will was due during the partition, and its device or its watcher was at the lone server. */
+const isWillSeparated = (
+  { connection, watchers }: Finding<'missing will' | 'late will'>,
+  reach: Reach,
+): boolean =>
+  reach.splitMs > briefMs &&
+  overlap(at(connection.toMs), reach.untilMerged) &&
+  (reach.strikes(connection) || watchers.some((watcher) => wasAlone(watcher, reach)))
+
+const wasAlone = ({ connections }: Timeline, reach: Reach): boolean =>
+  connections.some((each) => reach.strikes(each))
 
 export const availableModeAllowances: readonly Allowance[] = [
   faultAllowance(
@@ -123,6 +130,64 @@ export const availableModeAllowances: readonly Allowance[] = [
       overlap(at(toMs), { ...reach.untilMerged, fromMs: reach.untilMerged.fromMs + willsHeldMs }),
   ),
   faultAllowance(
+    ['dropped'],
+    'its will was published in a partition of more than 30 s',
+    ({ connection, toMs }, reach) =>
+      reach.splitMs > willsHeldMs &&
+      connection.hasWill === true &&
+      reach.strikes(connection) &&
+      overlap(at(toMs), {
+        fromMs: reach.fault.toMs - inFlightMs,
+        toMs: reach.untilMerged.toMs + keepAliveMs,
+      }),
+  ),
+  faultAllowance(
+    ['dropped'],
+    'the log overflowed in a partition',
+    ({ connection, toMs }, reach) =>
+      overflows(reach) &&
+      connection.isMqtt === true &&
+      overlap(at(toMs), { ...reach.untilMerged, fromMs: reach.fault.toMs - inFlightMs }),
+  ),
+  faultAllowance(
+    ['repeated will'],
+    'published on both sides of a partition',
+    ({ connection }, reach) => reach.splitMs > briefMs && reach.strikes(connection),
+  ),
+  faultAllowance(
+    ['late will'],
+    'published on the other side of a partition',
+    (will, reach) => isWillSeparated(will, reach) && will.toMs <= reach.untilMerged.toMs,
+  ),
+  faultAllowance(
+    ['missing will'],
+    'the log overflowed in a partition',
+    (will, reach) => overflows(reach) && isWillSeparated(will, reach),
+  ),
+  faultAllowance(
+    ['wrong timestamp'],
+    'a reader was at the lone server of a partition',
+    ({ receipts }, reach) =>
+      reach.splitMs > briefMs &&
+      receipts.every(({ message }) => overlap(lifeOf(message), reach.untilMerged)) &&
+      receipts.some(({ reader }) => wasAlone(reader, reach)),
+  ),
+  faultAllowance(
+    ['stale retained value'],
+    'a partition separated the reader from the publisher',
+    ({ reader, connection, message }, reach) =>
+      reach.isAround(connection.fromMs) &&
+      (reach.separates(message, [reader]) || changesSides(message.publisher, reach.untilMerged, reach)),
+  ),
+  faultAllowance(
+    ['false leave'],
+    'the member or the watcher was at the lone server of a partition',
+    ({ member, watcher, toMs }, reach) =>
+      reach.splitMs > briefMs &&
+      reach.isAround(toMs) &&
+      (wasAlone(member, reach) || wasAlone(watcher, reach)),
+  ),
+  faultAllowance(
     ['banned message'],
     'delivered at a server that a partition has kept from the ban',
     ({ reader, isStored, toMs }, reach) =>
@@ -137,7 +202,7 @@ export const availableModeAllowances: readonly Allowance[] = [
     ({ copies }, reach) =>
       overflows(reach) &&
       overlap(lifeOf(copies[0]!.message), reach.untilMerged) &&
-      copies.some(({ reader }) => reader.carrier.connections.some((each) => reach.strikes(each))),
+      copies.some(({ reader }) => wasAlone(reader.carrier, reach)),
   ),
   faultAllowance(
     ['lost', 'gap', 'ended session'],

@@ -1,4 +1,4 @@
-/** The allowances that any broker needs. Strict mode has no others. */
+/** The allowances of both modes for messages and waits. */
 import { allowance, faultAllowance, type Allowance } from './allowance.js'
 import type { Span, Wait } from './findings.js'
 import { inFlightMs, longestWaitMs, noticeMs } from './limits.js'
@@ -37,6 +37,12 @@ function longAbsenceBefore({ saw, reader, atMs }: Notice, retentionMs: number): 
     : undefined
 }
 
+/** Whether what was published in this span has expired in the absence that the notice reports. */
+function hasExpired({ fromMs, toMs }: Span, notice: Notice, retentionMs: number): boolean {
+  const absence = longAbsenceBefore(notice, retentionMs)
+  return absence !== undefined && toMs >= absence.fromMs - noticeMs && fromMs <= notice.atMs - retentionMs
+}
+
 /** Socket.IO acknowledges nothing, so its deliveries also include the wait of the server that publishes. */
 function isInterrupted(wait: Wait, reach: Reach): boolean {
   const { clients, message } = wait
@@ -55,21 +61,30 @@ export const commonAllowances: readonly Allowance[] = [
     const unconfirmed = copies.filter((copy) => diedWithConnection(copy, copies.at(-1)!, reaches))
     return copies.length - 1 <= resendsOf(copies[0]!.message) + unconfirmed.length
   }),
-  faultAllowance(
-    ['false will'],
-    'the DISCONNECT died with its server or balancer',
-    ({ connection, followsDisconnect }, reach) => followsDisconnect && reach.severs(connection),
-  ),
   allowance(
     ['gap'],
     'away for longer than the retention',
     ({ notice }, { retentionMs }) => longAbsenceBefore(notice, retentionMs) !== undefined,
   ),
-  allowance(['lost'], 'away for longer than the retention', ({ readers, fromMs, toMs }, { retentionMs }) =>
-    readers[0]!.notices.some((notice) => {
-      const absence = longAbsenceBefore(notice, retentionMs)
-      return absence !== undefined && toMs >= absence.fromMs - noticeMs && fromMs <= notice.atMs - retentionMs
-    }),
+  allowance(['lost'], 'away for longer than the retention', (lost, { retentionMs }) =>
+    lost.readers[0]!.notices.some((notice) => hasExpired(lost, notice, retentionMs)),
+  ),
+  allowance(
+    ['missing will'],
+    'its watcher was away for longer than the retention',
+    ({ watchers, toMs }, { retentionMs }) =>
+      watchers.some(({ notices }) =>
+        notices.some((notice) => hasExpired({ fromMs: toMs, toMs }, notice, retentionMs)),
+      ),
+  ),
+  faultAllowance(
+    ['stale retained value'],
+    'its server could not catch up with the cluster',
+    ({ connection, message }, reach) =>
+      (reach.isOfOneServer || reach.fault.strikes === 'all servers') &&
+      reach.isAround(connection.fromMs) &&
+      message.acknowledgedMs! >= reach.fault.fromMs - inFlightMs &&
+      (reach.strikes(connection) || connection.fromMs <= reach.fault.fromMs + reach.stallBoundMs),
   ),
   faultAllowance(
     ['delayed'],

@@ -58,6 +58,19 @@ export const status = (seconds: number, text: string, published = seconds): Obse
 /** A device at alpha. */
 export const lampIsOnline: Observation[] = [connects(0, 'lamp'), status(1, 'online 1')]
 
+/** The same device, which is now known to have a will. */
+export const lampWithWill: Observation[] = [
+  connects(0, 'lamp', 'alpha', { hasWill: true }),
+  status(1, 'online 1'),
+]
+
+/** A publisher at beta waits this long for an acknowledgement. */
+export const stalls = (from: number, length: number): Observation[] => [
+  connects(0, 'ann', 'beta'),
+  at(from, 'ann', { saw: 'sent', stream: 'chat/ann', n: 1 }),
+  at(from + length, 'ann', { saw: 'acknowledged', stream: 'chat/ann', n: 1 }),
+]
+
 export const fault = (
   kind: string,
   from: number,
@@ -74,6 +87,14 @@ export const fault = (
   toMs: 1_000 * to,
 })
 
+/** The kinds of violation in a history of observations and faults, each once. */
+export function violationsOf(history: readonly (Observation | InjectedFault)[], isStrict: boolean): string[] {
+  const observations = history.filter((each) => 'saw' in each)
+  const faults = history.filter((each): each is InjectedFault => !('saw' in each))
+  const { violations } = audit(observations, { faults, isStrict, retentionMs: 30_000 })
+  return [...new Set(violations.map(({ kind }) => kind))]
+}
+
 /** The kinds of the violations, and then what was allowed. */
 function judge(isStrict: boolean, observations: Observation[], faults: InjectedFault[]): string[] {
   const { violations, allowed } = audit(observations, { faults, isStrict, retentionMs: 30_000 })
@@ -84,3 +105,9 @@ export const inStrictMode = (seen: Observation[], ...faults: InjectedFault[]): s
   judge(true, seen, faults)
 export const inAvailableMode = (seen: Observation[], ...faults: InjectedFault[]): string[] =>
   judge(false, seen, faults)
+
+/** For tests of what follows from an ended connection or a wait, whatever has caused it. */
+export const ignoringCauses =
+  (mode: typeof inStrictMode): typeof inStrictMode =>
+  (...history) =>
+    mode(...history).filter((line) => !/^(\d+ )?(dropped|stalled)/.test(line))

@@ -1,7 +1,14 @@
-/** Finds the rehearsal's lost, repeated and reordered messages, and the losses that clients were told of. */
+/** Finds the rehearsal's lost, repeated, reordered and misdelivered messages, and the losses that clients were told of. */
 import { DeliveryFaults } from '@jwp/cli/dist/shared/workload/delivery-faults.js'
-import type { Finding } from './findings.js'
-import { nameOf, type Message, type Receipt, type Timeline, type Timelines } from './timelines.js'
+import { momentary, type Finding } from './findings.js'
+import {
+  isCommitted,
+  nameOf,
+  type Message,
+  type Receipt,
+  type Timeline,
+  type Timelines,
+} from './timelines.js'
 
 const faults = new DeliveryFaults<Receipt, Message>({
   messageOf: ({ message }) => message,
@@ -14,28 +21,38 @@ export function* messageFindings(timelines: Timelines): Generator<Finding> {
     const { name, reading } = readers[0]!
     yield* repeatsAndReorderings(receipts)
     const due = timelines.streamsOf(reading!)
-    const acknowledged = due.flat().filter(({ acknowledgedMs }) => acknowledgedMs !== undefined)
-    for (const message of faults.lost(acknowledged, receipts))
+    const messages = new Set(due.flat())
+    for (const { reader, message, atMs } of receipts)
+      if (!messages.has(message))
+        yield momentary('misdelivered', { client: reader.name, atMs }, `got ${nameOf(message)}`)
+    for (const message of faults.lost([...messages].filter(isCommitted), receipts))
       yield {
         kind: 'lost',
         text: `${reading!.group ?? name} never got ${nameOf(message)}`,
         fromMs: message.sentMs,
-        toMs: message.acknowledgedMs!,
+        toMs: message.acknowledgedMs ?? message.deliveredMs!,
         message,
         readers,
         due,
       }
-    for (const notice of readers.flatMap(({ notices }) => notices))
-      yield {
-        kind: notice.saw === 'gap' ? 'gap' : 'ended session',
-        text: `${notice.reader.name} was told of ${notice.saw === 'gap' ? 'a gap' : 'a new session'}`,
-        fromMs: notice.atMs,
-        toMs: notice.atMs,
-        notice,
-        due,
-      }
   }
+  for (const client of timelines.clients.values()) yield* notices(client, timelines)
   for (const readers of timelines.readersBy(({ audience }) => audience)) yield* inversions(readers)
+}
+
+/** A client that reads nothing itself can lose its session too, or miss messages for the clients that it carries. */
+function* notices(client: Timeline, timelines: Timelines): Generator<Finding> {
+  if (client.notices.length === 0) return
+  const reading =
+    client.reading ??
+    timelines.clients.values().find((each) => each !== client && each.carrier === client)?.reading
+  const due = reading === undefined ? [] : timelines.streamsOf(reading)
+  for (const notice of client.notices) {
+    const seen = { client: client.name, atMs: notice.atMs }
+    yield notice.saw === 'gap'
+      ? { ...momentary('gap', seen, 'was told of a gap'), notice, due }
+      : { ...momentary('ended session', seen, 'was told of a new session'), notice, due }
+  }
 }
 
 function* repeatsAndReorderings(receipts: readonly Receipt[]): Generator<Finding> {

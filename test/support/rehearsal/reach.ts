@@ -1,6 +1,6 @@
 /** Decides which connections, clients and messages a fault of the rehearsal has touched. */
 import { overlap, type Span } from './findings.js'
-import { inFlightMs, longestWaitMs, mergeMs, noticeMs } from './limits.js'
+import { diskTimeoutMs, inFlightMs, longestStallMs, longestWaitMs, mergeMs, noticeMs } from './limits.js'
 import type { InjectedFault } from './observations.js'
 import type { Connection, Message, Timeline } from './timelines.js'
 
@@ -22,18 +22,62 @@ export class Reach {
   readonly splitMs: number
   /** From the messages that were in flight when the fault began, until the merge after it. */
   readonly untilMerged: Span
+  /** From the start of the fault until every server must have recovered from it. */
+  readonly aftermath: Span
 
   constructor(
     readonly fault: InjectedFault,
-    isStrict: boolean,
+    private readonly isStrict: boolean,
   ) {
     this.splitMs = !isStrict && /partition$|^isolate/.test(fault.kind) ? fault.toMs - fault.fromMs : 0
     this.untilMerged = { fromMs: fault.fromMs - inFlightMs, toMs: fault.toMs + mergeMs }
+    this.aftermath = { fromMs: fault.fromMs, toMs: fault.toMs + longestWaitMs.healthy }
   }
 
   /** Whether the fault has left fewer than two healthy hosts, or no balancer. */
   get isOutage(): boolean {
     return ['all servers', 'haproxy', 'nginx'].includes(this.fault.strikes)
+  }
+
+  get isOfOneServer(): boolean {
+    return !this.isOutage && this.fault.strikes !== 'no server'
+  }
+
+  /** Whether the server's process ends while its host runs, so that its port refuses connections. */
+  get stopsServer(): boolean {
+    return ['kill', 'restart-empty', 'restart', 'drain'].includes(this.fault.kind)
+  }
+
+  /** Whether the connections on its path are dead from the start. Those of a paused host may yet continue. */
+  get cutsConnections(): boolean {
+    const { kind, strikes, isSilent } = this.fault
+    if (this.isOutage) return strikes !== 'all servers'
+    return ['kill', 'restart-empty'].includes(kind) || (isSilent && kind !== 'pause-host')
+  }
+
+  /** Whether the server itself closes its connections, because it is drained or cannot commit. */
+  get sendsClientsAway(): boolean {
+    const { kind } = this.fault
+    if (['drain', 'pause-disk', 'full-disk'].includes(kind)) return true
+    return this.isStrict && /partition$|^isolate-host$|^pause(-host)?$/.test(kind)
+  }
+
+  /** How long this fault of one server may hold up commits. Only strict mode waits for etcd. */
+  get stallBoundMs(): number {
+    const { kind } = this.fault
+    const strikesEtcd = this.isStrict && /(host|partition|disk)$/.test(kind)
+    return longestStallMs[strikesEtcd ? 'host' : 'server'] + (kind === 'pause-disk' ? diskTimeoutMs : 0)
+  }
+
+  /** By this time, each client knows if the fault has ended its connection. */
+  get noticedByMs(): number {
+    const { fromMs, toMs, isSilent } = this.fault
+    return Math.max(toMs, isSilent ? fromMs + longestWaitMs.failed : 0) + noticeMs
+  }
+
+  /** Whether something that began at this time may have met the fault or its aftermath. */
+  isAround(atMs: number): boolean {
+    return atMs >= this.aftermath.fromMs - inFlightMs && atMs <= this.aftermath.toMs
   }
 
   /** Whether the connection ran through what the fault struck, while the fault lasted or just before. */
@@ -44,9 +88,8 @@ export class Reach {
 
   /** Whether the fault struck the connection, and the connection has ended without working again. */
   severs(connection: Connection): boolean {
-    const { fromMs, toMs, isSilent } = this.fault
-    const endedByMs = Math.max(toMs, isSilent ? fromMs + longestWaitMs.failed : 0) + noticeMs
-    return this.strikes(connection) && connection.workedMs <= toMs && connection.toMs <= endedByMs
+    const { workedMs, toMs } = connection
+    return this.strikes(connection) && workedMs <= this.fault.toMs && toMs <= this.noticedByMs
   }
 
   /** Whether the fault kept the client from a working connection at some time in this span. */

@@ -1,63 +1,38 @@
-/** Finds the rehearsal's false wills, wrong last values, banned and purged messages, and stranded clients. */
-import type { Finding } from './findings.js'
-import { inFlightMs, noticeMs } from './limits.js'
-import type { Observation } from './observations.js'
-import type { Reach } from './reach.js'
-import { nameOf, type Timeline, type Timelines } from './timelines.js'
+/** Finds the rehearsal's wrong retained values, banned and purged messages, and dropped and stranded clients. */
+import { momentary, type Finding } from './findings.js'
+import { inFlightMs } from './limits.js'
+import type { Seen } from './observations.js'
+import { isCommitted, nameOf, type Timelines } from './timelines.js'
 
-type Seen<Saw extends Observation['saw']> = Observation & { saw: Saw }
-
-export function* stateFindings(timelines: Timelines, reaches: readonly Reach[]): Generator<Finding> {
-  /** Each device's latest attempt to connect, as the watcher of the wills knows it. */
-  const online = new Map<string, number>()
-  const views = new Map<string, { values: Record<string, string>; atMs: number }>()
-  for (const each of timelines.observations) {
-    if (each.saw === 'failure') yield momentary('failure', each, each.info)
-    else if (each.saw === 'retained') yield* wrongValues('wrong retained value', timelines, each)
-    else if (each.saw === 'shown') {
-      const values = Object.assign(views.get(each.client)?.values ?? {}, { [each.topic]: each.text })
-      views.set(each.client, { values, atMs: each.atMs })
-    } else if (each.saw === 'status') {
-      const [word, number] = each.text.split(' ')
-      // A will that arrives after a later connection's status reports that connection as offline.
-      const attempt = Math.max(Number(number), online.get(each.device) ?? 0)
-      if (word === 'online') online.set(each.device, attempt)
-      else yield* falseWill(timelines.of(each.device), attempt, each, reaches)
-    }
+export function* stateFindings(timelines: Timelines): Generator<Finding> {
+  for (const each of timelines.all('failure')) yield momentary('failure', each, each.info)
+  for (const each of timelines.all('retained')) yield* wrongValues('wrong retained value', timelines, each)
+  for (const shown of Map.groupBy(timelines.all('shown'), ({ client }) => client).values()) {
+    const values = Object.fromEntries(shown.map(({ topic, text }) => [topic, text]))
+    yield* wrongValues('wrong last view', timelines, { ...shown.at(-1)!, values })
+    yield* staleValues(timelines, shown)
   }
-  for (const [client, view] of views) yield* wrongValues('wrong last view', timelines, { client, ...view })
   yield* unwantedMessages(timelines)
   for (const each of timelines.inventions)
     yield momentary('failure', each, `got a message that nobody sent: ${JSON.stringify(each)}`)
+  yield* dropped(timelines)
   yield* stranded(timelines)
 }
 
-const momentary = <Kind extends Finding['kind']>(
-  kind: Kind,
-  { client, atMs }: Pick<Observation, 'client' | 'atMs'>,
-  text: string,
-) => ({ kind, text: `${client} ${text}`, fromMs: atMs, toMs: atMs })
-
-/** A will is true only if its connection had broken by then, without DISCONNECT. */
-function* falseWill(
-  { name, connections }: Timeline,
-  attempt: number,
-  will: Seen<'status'>,
-  reaches: readonly Reach[],
-): Generator<Finding> {
-  const connection = connections.find((each) => each.attempt === attempt)
-  // The server has accepted an attempt whose CONNACK never arrived.
-  if (connection === undefined) return
-  const atMs = Math.min(will.atMs, will.publishedMs)
-  const followsDisconnect = connection.isClean === true && connection.toMs <= atMs + inFlightMs
-  const hasBroken =
-    connection.workedMs <= atMs + inFlightMs &&
-    (connection.toMs <= atMs + (connection.isClean === undefined ? noticeMs : inFlightMs) ||
-      reaches.some((reach) => reach.fault.isSilent && reach.fault.fromMs <= atMs && reach.severs(connection)))
-  if (hasBroken && !followsDisconnect) return
-  const when = followsDisconnect ? 'after the DISCONNECT of' : 'during'
-  const text = `got its will published ${when} its connection ${attempt}`
-  yield { ...momentary('false will', { client: name, atMs }, text), connection, followsDisconnect }
+/** A new subscription gets the newest value that had been acknowledged when its connection began, or a later one. */
+function* staleValues(timelines: Timelines, shown: readonly Seen<'shown'>[]): Generator<Finding> {
+  for (const each of shown.filter(({ isRetained }) => isRetained)) {
+    const got = timelines.messageOf(each.text)
+    const reader = timelines.of(each.client)
+    const connection = reader.connectionAt(each.atMs)
+    if (got === undefined || connection === undefined) continue
+    const message = timelines.streams
+      .get(got.stream)!
+      .findLast(({ acknowledgedMs = Infinity }) => acknowledgedMs < connection.fromMs)
+    if (message === undefined || message.n <= got.n) continue
+    const text = `got ${nameOf(got)} as the retained value, after #${message.n} was acknowledged`
+    yield { ...momentary('stale retained value', each, text), reader, connection, message }
+  }
 }
 
 /** All devices are awake at the end, and one-shot publishers have sent DISCONNECT, so none may show as offline. */
@@ -69,8 +44,8 @@ function* wrongValues(
   for (const [stream, messages] of streams) {
     const [prefix, device] = stream.split('/') as [string, string]
     if (prefix !== 'state') continue
-    // An abandoned message may or may not have been published.
-    const last = messages.findLastIndex(({ abandonedMs }) => abandonedMs === undefined)
+    // An abandoned message that nobody has got may or may not have been published.
+    const last = messages.findLastIndex((each) => each.abandonedMs === undefined || isCommitted(each))
     const states = messages.slice(Math.max(0, last)).map(({ n }) => `${stream} ${n}`)
     const expected = {
       state: states.find((text) => text === read.values[`dev/${device}/state`]) ?? states[0]!,
@@ -88,7 +63,7 @@ function* wrongValues(
 function* unwantedMessages(timelines: Timelines): Generator<Finding> {
   const { observations, streams } = timelines
   const bans = observations.filter(({ saw }) => saw === 'banned' || saw === 'unbanning')
-  const purges = observations.filter((each): each is Seen<'purged'> => each.saw === 'purged')
+  const purges = timelines.all('purged')
   for (const each of observations) {
     if (each.saw !== 'unwanted') continue
     const message = streams.get(each.stream)?.[each.n - 1]
@@ -112,6 +87,15 @@ function* unwantedMessages(timelines: Timelines): Generator<Finding> {
       purges.some(({ beganMs, atMs }) => acknowledgedMs < beganMs && atMs < each.atMs)
     )
       yield momentary('purged message', each, `still stores ${nameOf(message)}`)
+  }
+}
+
+/** The connections that their clients did not end on purpose. */
+function* dropped(timelines: Timelines): Generator<Finding> {
+  for (const connection of timelines.ownClients().flatMap(({ connections }) => connections)) {
+    const { client, server = 'its server', toMs: atMs, isClean } = connection
+    if (atMs < Infinity && isClean === undefined)
+      yield { ...momentary('dropped', { client, atMs }, `lost its connection to ${server}`), connection }
   }
 }
 

@@ -1,5 +1,5 @@
 /** Sorts the rehearsal's observations by client and by message. */
-import type { Observation, Reading, Route } from './observations.js'
+import type { Observation, Reading, Route, Seen } from './observations.js'
 
 export interface Message {
   readonly stream: string
@@ -8,13 +8,21 @@ export interface Message {
   readonly sentMs: number
   readonly mayRepeat: boolean
   readonly isUnwanted: boolean
+  readonly isAssumed: boolean
   acknowledgedMs?: number
+  /** When any client first got it, live or as a retained value. */
+  deliveredMs?: number
   abandonedMs?: number
 }
 
 export const nameOf = ({ stream, n }: Message): string => `${stream} #${n}`
 
+/** Whether any client has learnt that the message is in the log. It is then due at all its readers. */
+export const isCommitted = ({ acknowledgedMs, deliveredMs }: Message): boolean =>
+  (acknowledgedMs ?? deliveredMs) !== undefined
+
 export interface Receipt {
+  readonly timestamp: number | undefined
   readonly message: Message
   readonly reader: Timeline
   readonly connection: Connection | undefined
@@ -39,6 +47,8 @@ export interface Connection extends Route {
   workedMs: number
   /** Whether the client sent DISCONNECT. Undefined unless the client has ended the connection itself. */
   isClean?: boolean
+  /** How much sooner the client may have noticed the end, had its own process not been busy. */
+  lagMs?: number | undefined
 }
 
 export class Timeline {
@@ -57,10 +67,19 @@ export class Timeline {
     return this.sleeps.at(-1)?.toMs === Infinity
   }
 
+  connectionAt(atMs: number): Connection | undefined {
+    const latest = this.connections.findLast(({ fromMs }) => fromMs <= atMs)
+    return latest !== undefined && latest.toMs >= atMs ? latest : undefined
+  }
+
   /** When this client next connected, at this time or later. */
   connectedAfter(atMs: number): number {
     return this.connections.find(({ fromMs }) => fromMs >= atMs)?.fromMs ?? Infinity
   }
+}
+
+function noteDelivery(message: Message | undefined, atMs: number): void {
+  if (message !== undefined) message.deliveredMs = Math.min(message.deliveredMs ?? Infinity, atMs)
 }
 
 export class Timelines {
@@ -78,6 +97,21 @@ export class Timelines {
 
   of(name: string): Timeline {
     return this.clients.getOrInsertComputed(name, () => new Timeline(name))
+  }
+
+  all<Saw extends Observation['saw']>(saw: Saw): Seen<Saw>[] {
+    return this.observations.filter((each): each is Seen<Saw> => each.saw === saw)
+  }
+
+  /** The clients that have connections of their own to JWP. */
+  ownClients(): Timeline[] {
+    return [...this.clients.values()].filter((each) => each.carrier === each && each.connections.length > 0)
+  }
+
+  /** The message with this payload, such as `state/d0007 12`. */
+  messageOf(text: string): Message | undefined {
+    const [stream, n] = text.split(' ') as [string, string]
+    return this.streams.get(stream)?.[Number(n) - 1]
   }
 
   /** The streams that are due at a reader. */
@@ -114,9 +148,18 @@ export class Timelines {
     atMs,
     mayRepeat = false,
     isUnwanted = false,
-  }: Observation & { saw: 'sent' }): void {
+    isAssumed = false,
+  }: Seen<'sent'>): void {
     const messages = this.streams.getOrInsertComputed(stream, () => [])
-    messages[n - 1] = { stream, n, publisher: this.of(client), sentMs: atMs, mayRepeat, isUnwanted }
+    messages[n - 1] = {
+      stream,
+      n,
+      publisher: this.of(client),
+      sentMs: atMs,
+      mayRepeat,
+      isUnwanted,
+      isAssumed,
+    }
     this.of(client).published.push(messages[n - 1]!)
   }
 
@@ -136,9 +179,19 @@ export class Timelines {
         if (open !== undefined) open.workedMs = Math.max(open.workedMs, message?.sentMs ?? 0)
         if (message === undefined) this.inventions.push(observation)
         else if (observation.saw === 'acknowledged') message.acknowledgedMs ??= atMs
-        else client.receipts.push({ message, reader: client, connection: latest, atMs })
+        else {
+          const { timestamp } = observation
+          client.receipts.push({ message, reader: client, connection: latest, atMs, timestamp })
+          noteDelivery(message, atMs)
+        }
         return
       }
+      case 'shown':
+        noteDelivery(this.messageOf(observation.text), atMs)
+        return
+      case 'retained':
+        for (const text of Object.values(observation.values)) noteDelivery(this.messageOf(text), atMs)
+        return
       case 'abandoned':
         this.streams.get(observation.stream)![observation.n - 1]!.abandonedMs = atMs
         return
@@ -151,7 +204,7 @@ export class Timelines {
         if (open !== undefined) Object.assign(open, { toMs: atMs, isClean: observation.isClean })
         return
       case 'disconnected':
-        if (open !== undefined) open.toMs = atMs
+        if (open !== undefined) Object.assign(open, { toMs: atMs, lagMs: observation.lagMs })
         return
       case 'woke':
         client.sleeps.at(-1)!.toMs = atMs

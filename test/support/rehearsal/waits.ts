@@ -19,7 +19,7 @@ export function* waitsOf(timelines: Timelines): Generator<Wait> {
   for (const { readers, receipts } of timelines.consumers()) {
     const seen = new Set<Message>()
     for (const { message, atMs: toMs } of receipts) {
-      const fromMs = message.acknowledgedMs ?? toMs
+      const fromMs = Math.min(message.acknowledgedMs ?? toMs, message.deliveredMs!)
       if (!seen.has(message))
         yield* whileAwake({ clients: readers, waitsFor: 'the delivery of', message, fromMs, toMs })
       seen.add(message)
