@@ -24,6 +24,7 @@ import { rehearsalUsage, runRehearsal } from './rehearsal/index.js'
 import { measureSilentCut } from './silent-cut.js'
 import { runStalls, stallsUsage } from './stalls/index.js'
 import { measureStorm } from './storm/index.js'
+import { measureOverload } from './storm/overload.js'
 import { drawSpreads, type Spread } from './spread.js'
 
 type Benches = Readonly<Record<string, (rounds: number) => Promise<Spread[]>>>
@@ -42,13 +43,20 @@ const ownBenches: Benches = {
   'operator-queries': measureOperatorQueries,
   playground: measurePlayground,
 }
-const benches: Benches = { ...ownBenches, phone: measurePhone, 'host-failover': measureHostFailover }
+const benches: Benches = {
+  ...ownBenches,
+  phone: measurePhone,
+  'host-failover': measureHostFailover,
+  overload: (rounds) => measureOverload(rounds, true),
+  'overload-default': (rounds) => measureOverload(rounds, false),
+}
 
 const usage = `${peersUsage}
 npm run bench -- own [--rounds N] [--json]         figures of JWP alone, with their spread (--rounds: 5)
 npm run bench -- ${Object.keys(ownBenches).join('|')} …
 npm run bench -- phone [--rounds N] [--json]       a page on a slow link, beside Socket.IO (needs root)
 npm run bench -- host-failover [--rounds N]        N failures of one host of three, in strict mode (needs root)
+npm run bench -- overload|overload-default …       the root's kill, with 1,800 devices and a twentieth of a core per server
 npm run bench -- growth|announcements [options]    networks in the simulator
 npm run bench -- history [GB…]                      history on disk (default: 0.5 and 5 GB)
 npm run bench -- full-log [ROW…] [--case WORD]      costs with a full log: ${fullLogRows.join(', ')}

@@ -8,6 +8,8 @@ const connectTimeoutMs = 30_000
 
 export class Device {
   isConnected = false
+  /** The ports at which an accepted connection has ended. */
+  readonly droppedAt: number[] = []
   #socket: Socket | undefined
   #timer: NodeJS.Timeout | undefined
   #hasEnded = false
@@ -39,6 +41,7 @@ export class Device {
       this.isConnected = connack[3] === 0
     })
     socket.once('close', () => {
+      if (this.isConnected) this.droppedAt.push(port)
       this.isConnected = false
       clearTimeout(this.#timer)
       if (!this.#hasEnded) this.#timer = setTimeout(() => this.connect(this.nextPort()), reconnectMs)
