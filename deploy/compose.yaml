@@ -1,4 +1,4 @@
-# A trial on one machine, in the default mode and without TLS: docker compose -f deploy/compose.yaml up
+# A trial on one machine, without TLS: docker compose -f deploy/compose.yaml up
 # Then: npx jwp client -rp 3781. For production, see docs/operate/deployment.md.
 x-server: &server
   image: jwp

@@ -68,7 +68,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: 'The cluster {{ or $labels.cluster $labels.job }} runs in the default mode on {{ $value }} hosts'
+          summary: 'The cluster {{ or $labels.cluster $labels.job }} runs in the available mode on {{ $value }} hosts'
           description: Each side of a partition would order its own messages. Convert the cluster to strict mode.
       - alert: JwpDiskStalled
         expr: jwp_disk_stalled == 1

@@ -29,7 +29,7 @@ let targets: [production: TargetGroup, staging: TargetGroup]
 /** The names of the alerts that have fired for their faults. */
 const seen = new Set<string>()
 
-/** The alerts that are true of the two layouts: the default mode on three hosts, and two members with one clock. */
+/** The alerts that are true of the two layouts: the available mode on three hosts, and two members with one clock. */
 const ofLayouts = [
   'JwpClusterCanFork production',
   'JwpHasNoSpare staging clocks',

@@ -84,7 +84,7 @@ export const chapters: readonly Chapter[] = [
     title: 'Reference',
     pages: [
       'docs/reference/guarantees.md',
-      ['docs/reference/partitions.md', 'The default mode'],
+      ['docs/reference/partitions.md', 'The available mode'],
       'docs/reference/cli.md',
       ['packages/client/README.md', 'Client options'],
       [`${referenceFolder}/README.md`, 'API of @jwp/client'],

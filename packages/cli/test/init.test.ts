@@ -125,7 +125,7 @@ test('init: a rerun refuses what would harm the running cluster, and writes noth
     t.deepEqual(contents(), before)
   }
   await refuses({ hosts: ['delta'] }, /alpha .* cannot be removed/)
-  await refuses({ strict: false }, /cannot return to the default mode/)
+  await refuses({ strict: false }, /cannot return to the available mode/)
   await refuses({ target: 'compose' }, /is for systemd/)
   await refuses({ hosts: [...hosts, 'secrets'] }, /uses the name secrets/)
   await refuses({ hosts: [...hosts, 'beta'] }, /beta twice/)

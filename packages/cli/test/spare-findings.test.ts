@@ -9,7 +9,7 @@ const hosts = ['alpha', 'beta', 'gamma']
 const clocksAt = (up: readonly string[], down: readonly string[] = []): StrictStatus['clocks'] =>
   [...up, ...down].map((host) => ({ host, port: 3779, isUp: up.includes(host) }))
 
-const inDefaultMode = (hostnames = hosts): ServerStatus[] =>
+const inAvailableMode = (hostnames = hosts): ServerStatus[] =>
   [
     status('a', { role: 'root', children: 'bc', clock: 'clock' }),
     status('b', { parents: 'a' }),
@@ -19,7 +19,7 @@ const inDefaultMode = (hostnames = hosts): ServerStatus[] =>
 function inStrictMode(atRoot: Partial<StrictStatus> = {}, hostnames = hosts): ServerStatus[] {
   const strict = { minInSync: 2, term: 1, members: ['a', 'b', 'c'], service: 'on' } as const
   const survey = { clocks: clocksAt(hosts), etcd: { members: 3, answering: 3 }, ...atRoot }
-  return inDefaultMode(hostnames).map((server, k) => ({
+  return inAvailableMode(hostnames).map((server, k) => ({
     ...server,
     strict: { ...strict, ...(k === 0 && survey) },
   }))
@@ -31,9 +31,9 @@ const cutOff = (server: ServerStatus): ServerStatus =>
 const cases: readonly [name: string, servers: readonly ServerStatus[], ...findings: RegExp[]][] = [
   ['three healthy strict hosts', inStrictMode()],
   ['a strict root of an older release', inStrictMode({ clocks: undefined, etcd: undefined })],
-  ['the default mode on one host', inDefaultMode(['alpha', 'alpha', 'alpha'])],
-  ['the default mode on loopback addresses', inDefaultMode(['127.0.0.2', '127.0.0.3', 'localhost'])],
-  ['the default mode on several hosts', inDefaultMode(), /^risk: the cluster can fork: .* on 3 hosts/],
+  ['the available mode on one host', inAvailableMode(['alpha', 'alpha', 'alpha'])],
+  ['the available mode on loopback addresses', inAvailableMode(['127.0.0.2', '127.0.0.3', 'localhost'])],
+  ['the available mode on several hosts', inAvailableMode(), /^risk: the cluster can fork: .* on 3 hosts/],
   ['a server that only the operator reaches', inStrictMode().map(cutOff), /^risk: there is no spare server/],
   [
     'a server that is no member',

@@ -231,7 +231,7 @@ test.serial("a strict server does not start a new cluster on another cluster's c
 })
 
 test.serial(
-  'in default mode, total order survives a failover from a paused root that serves most publishers',
+  'in the available mode, total order survives a failover from a paused root that serves most publishers',
   async (t) => {
     t.timeout(300_000)
     const under = await FleetUnderTest.start(t, {})

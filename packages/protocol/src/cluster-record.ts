@@ -38,6 +38,13 @@ export interface ClusterRecord {
   readonly promotedTerm: number
 }
 
+/**
+ * Where a cluster that was founded without `--strict` keeps its record: in a file that its servers share on their
+ * machine, or at the clock, beside those of other clusters. A cluster with `--strict` has no such value, and uses the
+ * clock's only other record.
+ */
+export type RecordHome = 'file' | 'clock'
+
 export interface RecordWrite {
   readonly key: string
   /** The version that the stored cluster record must have, or 0 if none may exist yet. */
@@ -54,6 +61,8 @@ export interface RecordWrite {
 export interface RecordRequest {
   readonly type: 'RECORD'
   readonly nonce: number
+  /** The id of a cluster with a `RecordHome`. Clocks up to feature level 7 ignore it, and keep a single record. */
+  readonly cluster?: string | undefined
   readonly write?: RecordWrite | undefined
 }
 
@@ -86,6 +95,7 @@ export type Service = 'on' | 'paused' | 'off'
 /** The strict-mode state that a parent sends to its children. */
 export interface Standing {
   readonly key: string
+  readonly home?: RecordHome | undefined
   readonly record: ClusterRecord
   readonly service: Service
   /** Why the cluster currently cannot commit entries, or cannot update its membership record at the clock server. */
@@ -103,6 +113,10 @@ export interface StrictJoin {
   readonly cluster?: string | undefined
   /** The highest term that the server has followed. */
   readonly term: number
+  /** The home of its cluster's record, or of the one that it would create. Absent with `--strict`. */
+  readonly home?: RecordHome | undefined
+  /** The server has restarted empty with nothing to join, and wants to be admitted only by a server that knows it. */
+  readonly isReturning?: boolean | undefined
 }
 
 /** A strict server's part of its status. */
@@ -112,6 +126,8 @@ export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
    * feature level 6.
    */
   readonly isNeeded?: boolean | undefined
+  /** Absent with `--strict`. */
+  readonly home?: RecordHome | undefined
   readonly minInSync: number
   readonly term: number
   /** The names of the in-sync members, as far as this server knows them. */
@@ -155,6 +171,7 @@ const id = text(320) as Check<ServerId>
 const digest = text(64)
 const info = maybe(text(4_096))
 const service = oneOf<Service>(['on', 'paused', 'off'])
+export const recordHomeShape = maybe(oneOf<RecordHome>(['file', 'clock']))
 const maxMembers = 1_024
 const etcd = maybe(record({ members: count, answering: count }))
 
@@ -170,6 +187,7 @@ export const clusterRecordShape: Check<ClusterRecord> = record({
 export const recordRequestShape: Check<RecordRequest> = record({
   type: oneOf(['RECORD'] as const),
   nonce: count,
+  cluster: maybe(digest),
   write: maybe(record({ key: digest, ifVersion: count, record: clusterRecordShape, proof: maybe(digest) })),
 })
 
@@ -183,6 +201,7 @@ export const recordResultShape: Check<RecordResult> = record({
 
 export const standingShape = record({
   key: digest,
+  home: recordHomeShape,
   record: clusterRecordShape,
   service,
   trouble: info,
@@ -190,12 +209,19 @@ export const standingShape = record({
   hasFreeSlot: maybe(flag),
 })
 
-export const strictJoinShape = record({ member: id, cluster: maybe(digest), term: count })
+export const strictJoinShape = record({
+  member: id,
+  cluster: maybe(digest),
+  term: count,
+  home: recordHomeShape,
+  isReturning: maybe(flag),
+})
 
 export const strictStatusShape = record({
   isNeeded: maybe(flag),
   service,
   trouble: info,
+  home: recordHomeShape,
   minInSync: count,
   term: count,
   members: list(id, maxMembers),

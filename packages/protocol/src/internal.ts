@@ -24,6 +24,7 @@ export { withMeta } from './with-meta.js'
 export {
   appliesTo,
   clusterRecordShape,
+  recordHomeShape,
   recordProofText,
   recordRequestShape,
   recordResultShape,
@@ -33,6 +34,7 @@ export type {
   ClusterRecord,
   EtcdMembers,
   MemberId,
+  RecordHome,
   RecordRequest,
   RecordResult,
   RecordWrite,

@@ -175,6 +175,8 @@ export type ServerMessage =
       readonly position?: Position
       /** With the reason `full`: the server to try instead. */
       readonly redirect?: Address
+      /** With the reason `busy`: what the root is waiting for, if an operator may have to act. */
+      readonly info?: string | undefined
       /** With the reason `rooted`: the feature levels of the whole tree. */
       readonly levels?: TreeLevels | undefined
     }

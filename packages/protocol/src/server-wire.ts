@@ -278,7 +278,13 @@ const checks: Checks = {
     strict: standing,
     settings,
   }),
-  REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels: maybe(levels) }),
+  REFUSE: record({
+    why,
+    position: maybe(position),
+    redirect: maybe(address),
+    info: maybe(info),
+    levels: maybe(levels),
+  }),
   CHECK: record({ ...joinFields, nonce: count }),
   CHECK_RESULT: record({
     nonce: count,

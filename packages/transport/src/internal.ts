@@ -8,3 +8,4 @@ export { listenHostsOf, listenOnAll, reachesNetwork, type ListenHosts } from './
 export { ProcessLog, type LogSettings } from './process-log.js'
 export { coversHost, type PublicIdentity } from './public-certificate.js'
 export { installDraft, replaceFile, replaceFileSync } from './replace-file.js'
+export { stateFolder } from './state-folder.js'

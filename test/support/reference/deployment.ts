@@ -53,7 +53,7 @@ export abstract class Deployment {
 export class JwpDeployment extends Deployment {
   readonly jwp: JwpServers
 
-  /** @param settings additions to every server.yaml; `strict: false` gives the default mode */
+  /** @param settings additions to every server.yaml; `strict: false` gives the available mode */
   constructor(settings: Settings = {}) {
     super()
     this.jwp = new JwpServers(this.site, settings)

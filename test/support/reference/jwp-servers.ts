@@ -25,7 +25,7 @@ export class JwpServers {
   readonly folder: string
   readonly #site: Site
 
-  /** @param settings additions to every server.yaml; `strict: false` gives the default mode, with one clock */
+  /** @param settings additions to every server.yaml; `strict: false` gives the available mode, with one clock */
   constructor(site: Site, settings: Settings) {
     this.#site = site
     this.folder = initCluster(site, { ...smallLimits, ...settings })

@@ -2,7 +2,7 @@ import { choice, count, toggle } from '@jwp/protocol/options'
 import type { FaultMix } from '@jwp/simulator'
 import { defineCommand } from '../shared/flags/define-command.js'
 
-const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
+const mixes: Readonly<Record<Exclude<FaultMix, `${'default' | 'strict'}-${string}`>, string>> = {
   none: '',
   processes: 'server and clock crashes',
   people: 'also partitions and user churn',
@@ -21,7 +21,9 @@ const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   all: 'also slow networks, pauses and clock faults',
 }
 
-const names = ['', 'strict-'].flatMap((mode) => Object.keys(mixes).map((name) => `${mode}${name}`))
+const names = ['', 'default-', 'strict-'].flatMap((mode) =>
+  Object.keys(mixes).map((name) => `${mode}${name}`),
+)
 
 export default defineCommand({
   summary: 'Check the guarantees in a deterministic simulation.',
@@ -60,7 +62,9 @@ export default defineCommand({
       default: 'processes',
       help: `Fault mix: ${Object.entries(mixes)
         .map(([name, what]) => (what === '' ? name : `${name} (${what})`))
-        .join('; ')}. With the prefix strict-, the cluster runs in strict mode`,
+        .join(
+          '; ',
+        )}. These run with --no-strict; with the prefix default- they run without a flag, and with strict- they run with --strict`,
     },
     trace: { flag: 'trace', kind: toggle, needs: ['seed'], help: 'Print every event' },
     open: {

@@ -11,7 +11,7 @@ export default defineCommand({
     'Three servers on 3781, 3782, 3783 and a clock on 3779': 'jwp up',
     'Seven servers with up to three children each': 'jwp up --servers 7 --fan-out 3',
     'Persist data across restarts': 'jwp up --data ./network',
-    'Keep one order through partitions': 'jwp up --strict',
+    'Let every side of a partition continue': 'jwp up --no-strict',
     'Let anyone on the network connect': 'jwp up --bind 0.0.0.0 --anonymous allow --registration open',
     'Run beside another cluster': 'jwp up --clock-port 4779 --port-base 4781',
     'Add servers when all are full': 'jwp up --max-clients 200 --autoscale',

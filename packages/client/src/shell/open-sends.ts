@@ -12,7 +12,7 @@ export interface Receipt {
   readonly level: AckLevel
   /**
    * The log index, as subscribers see it in `Broadcast`. It and the next three are undefined if the message was logged
-   * long before a failover, and in the default mode with `ackLevel: 'held'`, since it is not yet ordered. A merge after
+   * long before a failover, and in the available mode with `ackLevel: 'held'`, since it is not yet ordered. A merge after
    * a partition may change them.
    */
   readonly index: number | undefined

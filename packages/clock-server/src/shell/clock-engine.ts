@@ -1,7 +1,7 @@
 /** The interface shared by the standalone, file-backed clock and the replicated, etcd-backed one. */
 import type { AskerId, ClockInput } from '@jwp/clock-server/core'
 import type { ClockMessage, ClockAddress } from '@jwp/protocol'
-import type { RecordStore } from './record-keeper.js'
+import type { RecordStores } from './record-keepers.js'
 
 export type ClientInput = Extract<ClockInput, { type: 'request' } | { type: 'asker-gone' }>
 
@@ -36,8 +36,8 @@ export interface ClockEngine {
   /** The election state, or undefined for a standalone clock. */
   readonly leadership: LeadershipState | undefined
   readonly state: ClockState
-  /** Stores the term, root and members of a cluster in strict mode. */
-  readonly records: RecordStore
+  /** Stores the term, root and members of clusters in strict mode. */
+  readonly records: RecordStores
   /** Extra fields for `/status`. */
   readonly about: object
   handle(input: ClientInput): void

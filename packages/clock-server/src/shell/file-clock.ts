@@ -1,4 +1,5 @@
 /** A standalone clock server, which stores the upper bound on its issued timestamps in a file. */
+import { clusterRecordShape } from '@jwp/protocol/internal'
 import { existsSync } from 'node:fs'
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { nodeAlarmClock } from '@jwp/lines'
@@ -8,6 +9,7 @@ import PQueue from 'p-queue'
 import { CeilingFile, CeilingFileError } from './ceiling-file.js'
 import type { Answer, ClientInput, ClockEngine, ClockState } from './clock-engine.js'
 import { RecordFile } from './record-file.js'
+import { recordListShape, type RecordStores } from './record-keepers.js'
 
 export interface FileClockOptions {
   readonly path: string
@@ -18,7 +20,7 @@ export interface FileClockOptions {
 
 export class FileClock implements ClockEngine {
   readonly leadership = undefined
-  readonly records: RecordFile
+  readonly records: RecordStores
   readonly #options: FileClockOptions
   readonly #disk = new PQueue({ concurrency: 1 })
   readonly #file: CeilingFile
@@ -39,7 +41,10 @@ export class FileClock implements ClockEngine {
     this.#unlock = lockFile(path)
     try {
       this.#core = new ClockCore({ ...defaultClockCoreOptions, ceiling: this.#file.read() })
-      this.records = new RecordFile(`${path}.cluster`, options.onFailure)
+      this.records = {
+        single: new RecordFile(`${path}.cluster`, clusterRecordShape, options.onFailure),
+        listed: new RecordFile(`${path}.clusters`, recordListShape, options.onFailure),
+      }
     } catch (error) {
       this.#unlock()
       throw error

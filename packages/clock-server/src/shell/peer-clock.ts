@@ -14,7 +14,7 @@ import type { Answer, ClientInput, ClockEngine, ClockState, LeadershipState } fr
 import type { ClockLog } from './clock-log.js'
 import { EtcdGateway, type EtcdCredentials } from './etcd/etcd-gateway.js'
 import { etcdLease, etcdRecords } from './etcd/etcd-records.js'
-import type { RecordStore } from './record-keeper.js'
+import type { RecordStores } from './record-keepers.js'
 import { EtcdError, type EtcdRecord } from './etcd/etcd-record.js'
 
 export interface PeerClockOptions {
@@ -29,7 +29,7 @@ export interface PeerClockOptions {
 }
 
 export class PeerClock implements ClockEngine {
-  readonly records: RecordStore
+  readonly records: RecordStores
   readonly #options: PeerClockOptions
   readonly #core: SharedClock
   readonly #etcd: EtcdRecord<LeaseRecord>
@@ -64,9 +64,7 @@ export class PeerClock implements ClockEngine {
     const timeoutMs = Math.ceil(leaseMs / 2)
     const gateway = new EtcdGateway(options.credentials)
     this.#etcd = etcdLease({ endpoints, gateway, key, timeoutMs })
-    this.records = etcdRecords({ endpoints, gateway, key: `${key}/cluster`, timeoutMs }, (info) =>
-      options.log.warn(info),
-    )
+    this.records = etcdRecords({ endpoints, gateway, key, timeoutMs }, (info) => options.log.warn(info))
   }
 
   start(): void {

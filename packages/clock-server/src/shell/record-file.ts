@@ -1,19 +1,19 @@
 /**
- * Stores a strict cluster's record (its term, root and members) in a file beside the clock's own. A damaged file is an
- * error, and is never treated as missing.
+ * Stores the records of strict clusters in a file beside the clock's own. A damaged file is an error, and is never
+ * treated as missing.
  */
 import { readFileSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
-import { clusterRecordShape, type ClusterRecord } from '@jwp/protocol/internal'
+import type { Check } from '@jwp/protocol'
 import { replaceFile } from '@jwp/transport/internal'
 import { CeilingFileError } from './ceiling-file.js'
 import type { RecordStore, StoredRecord } from './record-keeper.js'
 
 const checksumOf = (record: unknown): number => crc32(JSON.stringify(record))
 
-export class RecordFile implements RecordStore {
-  #record: ClusterRecord | undefined
+export class RecordFile<Value> implements RecordStore<Value> {
+  #record: Value | undefined
   #failure: Error | undefined
 
   /**
@@ -22,12 +22,13 @@ export class RecordFile implements RecordStore {
    */
   constructor(
     private readonly path: string,
+    shape: Check<Value>,
     private readonly onFailure: (info: string) => void,
   ) {
     try {
       const { record, checksum } = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>
       if (checksum !== checksumOf(record ?? null)) throw new Error('it does not match its checksum')
-      this.#record = clusterRecordShape(record, 'the record')
+      this.#record = shape(record, 'the record')
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
       throw new CeilingFileError(
@@ -37,7 +38,7 @@ export class RecordFile implements RecordStore {
     }
   }
 
-  read(): Promise<StoredRecord> {
+  read(): Promise<StoredRecord<Value>> {
     return this.#failure
       ? Promise.reject(this.#failure)
       : Promise.resolve({ revision: 0, record: this.#record })
@@ -54,7 +55,7 @@ export class RecordFile implements RecordStore {
   }
 
   /** The clock holds the file's lock, so nothing has changed since `read`. */
-  async write(_ifRevision: number, record: ClusterRecord): Promise<StoredRecord> {
+  async write(_ifRevision: number, record: Value): Promise<StoredRecord<Value>> {
     try {
       await replaceFile(this.path, JSON.stringify({ record, checksum: checksumOf(record) }))
       this.#record = record

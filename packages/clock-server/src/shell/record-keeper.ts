@@ -11,21 +11,27 @@ import {
   type RecordResult,
 } from '@jwp/protocol/internal'
 
-export interface StoredRecord {
+export interface StoredRecord<Value> {
   /** The revision for compare-and-set writes. */
   readonly revision: number
-  readonly record: ClusterRecord | undefined
+  readonly record: Value | undefined
 }
 
-/** Stores a strict cluster's term, root and members. Failed calls reject with a human-readable error. */
-export interface RecordStore {
-  read(): Promise<StoredRecord>
+/** Stores the record of one cluster, or those of several. Failed calls reject with a human-readable error. */
+export interface RecordStore<Value> {
+  read(): Promise<StoredRecord<Value>>
   /** @returns what the store holds afterwards, durably */
-  write(ifRevision: number, record: ClusterRecord): Promise<StoredRecord>
+  write(ifRevision: number, record: Value): Promise<StoredRecord<Value>>
   /** Rejects if a write would fail, as in a store that is full. It changes nothing. */
   checkWritable(): Promise<void>
   /** The latest count of etcd's members, if that is the store. */
   etcdMembers?(): EtcdMembers | undefined
+}
+
+/** How a stored value holds records. */
+export interface RecordLayout<Value> {
+  find(value: Value | undefined, cluster: string | undefined): ClusterRecord | undefined
+  with(value: Value | undefined, record: ClusterRecord): Value
 }
 
 export interface RecordClient {
@@ -37,11 +43,14 @@ const maxWaiting = 4_096
 
 const sha256Hex = (text: string): string => createHash('sha256').update(text).digest('hex')
 
-export class RecordKeeper {
+export class RecordKeeper<Value> {
   #waiting: (readonly [RecordRequest, RecordClient])[] = []
   #serving: Promise<void> | undefined
 
-  constructor(private readonly store: RecordStore) {}
+  constructor(
+    private readonly store: RecordStore<Value>,
+    private readonly layout: RecordLayout<Value>,
+  ) {}
 
   ask(request: RecordRequest, client: RecordClient): void {
     if (this.#waiting.length >= maxWaiting)
@@ -67,15 +76,16 @@ export class RecordKeeper {
   }
 
   async #serve(): Promise<void> {
+    const { layout } = this
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0)
       let answered = 0
       try {
         let stored = await this.store.read()
         let whyReadOnly: Promise<string | undefined> | undefined
-        for (const [{ nonce, write }, client] of batch) {
-          if (write !== undefined && appliesTo(stored.record, write, sha256Hex))
-            stored = await this.store.write(stored.revision, write.record)
+        for (const [{ nonce, cluster, write }, client] of batch) {
+          if (write !== undefined && appliesTo(layout.find(stored.record, cluster), write, sha256Hex))
+            stored = await this.store.write(stored.revision, layout.with(stored.record, write.record))
           // The answer to a read also reports if the store is unwritable, which tells the server that a failover would
           // fail.
           const info = write === undefined ? await (whyReadOnly ??= this.#whyReadOnly()) : undefined
@@ -83,7 +93,7 @@ export class RecordKeeper {
           client.answer({
             type: 'RECORD_RESULT',
             nonce,
-            record: stored.record,
+            record: layout.find(stored.record, cluster),
             ...(info !== undefined && { info }),
             ...(etcd !== undefined && { etcd }),
           })

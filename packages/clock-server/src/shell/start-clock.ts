@@ -3,7 +3,6 @@
  * its state on disk, or in etcd if it is replicated.
  */
 import { randomBytes } from 'node:crypto'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
 import { clockProtocolVersions, softwareVersion, type ClockAddress } from '@jwp/protocol'
@@ -17,7 +16,7 @@ import {
   unauthenticatedLimit,
   type Link,
 } from '@jwp/transport'
-import { FileAddonUnavailable, reachesNetwork, type ListenHosts } from '@jwp/transport/internal'
+import { stateFolder, FileAddonUnavailable, reachesNetwork, type ListenHosts } from '@jwp/transport/internal'
 import { ClientLinks } from './client-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
@@ -31,7 +30,7 @@ import { answerTime } from './get-time.js'
 import { httpRoutes } from './http-routes.js'
 import { whyNoMember } from './membership.js'
 import { PeerClock } from './peer-clock.js'
-import { RecordKeeper } from './record-keeper.js'
+import { RecordKeepers } from './record-keepers.js'
 
 /**
  * The options of `startClock`. The scalar ones are described in `core/clock-options.ts`, and the structured ones here.
@@ -104,7 +103,7 @@ class ClockShell implements RunningClock {
     (request, link) => this.#askRecord(request, link),
     (request, link) => this.#whyNotAdmitted(request, link),
   )
-  #records: RecordKeeper | undefined
+  #records: RecordKeepers | undefined
   #port!: SharedPort
   /** Set during start-up, before the first request. */
   #engine: ClockEngine | undefined
@@ -189,7 +188,7 @@ class ClockShell implements RunningClock {
 
   #askRecord(request: RecordRequest, link: Link): void {
     if (this.#engine === undefined || this.#ending) return
-    this.#records ??= new RecordKeeper(this.#engine.records)
+    this.#records ??= new RecordKeepers(this.#engine.records)
     this.#records.ask(request, {
       answer: (result) => {
         link.send({ ...result })
@@ -336,7 +335,5 @@ function checkValues(options: Options, given: object, others: readonly string[],
  * because the system's runtime directory does not survive a logout.
  */
 function defaultCeilingPath(port: number): string {
-  const { JWP_RUNTIME_DIR, XDG_STATE_HOME } = process.env
-  const folder = JWP_RUNTIME_DIR ?? join(XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'jwp')
-  return join(folder, `clock-${port}.json`)
+  return join(stateFolder(), `clock-${port}.json`)
 }

@@ -23,7 +23,7 @@ export const nothingStored: StoredState = {
 /** Changes must be applied in sequence, without gaps. */
 export function applyChange(state: StoredState, change: StoreChange): StoredState {
   const { base, runs } = logAfter(state, change)
-  const strict = change.strict ?? state.strict
+  const strict = change.strict === undefined ? state.strict : change.strict
   return {
     base,
     runs,

@@ -41,7 +41,7 @@ export function createLayers(given: ServerOptions, platform: Platform) {
     outbox,
   }
   const host = {} as ReplicationHost
-  const replication = createReplication(shared, host, options.disk)
+  const replication = createReplication({ ...shared, limitsInForce }, host, options.disk)
   const status = (): ServerStatus => statusOf(parts)
   const broker = createBroker({ ...shared, ...replication.services, historyDisk: options.disk }, status)
   Object.assign(host, broker.host)

@@ -30,4 +30,9 @@ export class LimitsInForce {
     Object.assign(this.#limits, limits)
     this.#growth.maxClients = maxClients
   }
+
+  /** This server follows its cluster into the available mode. */
+  leaveStrictMode(): void {
+    Object.assign(this.options, { strict: undefined })
+  }
 }

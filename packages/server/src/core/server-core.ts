@@ -38,7 +38,7 @@ import { createLayers, type Layers } from './layers.js'
 import { start } from './start.js'
 import { JsonLines } from './protocols/json-lines/json-lines.js'
 
-const notStrict = 'this server is not in strict mode, so it elects a root by itself'
+const notStrict = 'this server is in the available mode, so it elects a root by itself'
 
 export class ServerCore implements Machine<ServerInput, ServerEffect> {
   readonly #components: Layers
@@ -192,7 +192,8 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** Why a backup of this strict server may lack committed entries. */
   whyStale(): string | undefined {
-    const { strict, loads } = this.#components
+    const { mode, loads } = this.#components
+    const { strict } = mode
     if (strict === undefined) return undefined
     if (strict.availability.service !== 'on') return 'it has no committing root'
     return loads.hasCaughtUp() ? undefined : 'it is catching up with the log'
@@ -228,7 +229,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'link-accepted':
         return components.links.accepted(input.link, input.remoteHost)
       case 'link-connected':
-        return components.search.connected(input.link)
+        return components.linkRouter.connected(input.link)
       case 'link-opened':
         return components.linkRouter.opened(input.link, input.roundTripMs)
       case 'link-failed':
@@ -261,9 +262,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'clock-elsewhere':
         return components.sequencer.elsewhere(input)
       case 'record-answered':
-        return components.strict?.recordAnswered(input)
+        return components.mode.strict?.recordAnswered(input)
       case 'promote':
-        if (components.strict !== undefined) return components.strict.promote(input.request)
+        if (components.mode.strict !== undefined) return components.mode.strict.promote(input.request)
         return components.outbox.push({ type: 'answer-operator', request: input.request, info: notStrict })
       case 'client-opened':
         if (components.role.isLeaving)

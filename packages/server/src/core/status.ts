@@ -14,6 +14,7 @@ import {
   serverProtocolVersions,
   softwareVersion,
 } from '@jwp/protocol'
+import type { Service } from '@jwp/protocol/internal'
 import type { Member } from './broker/common/client-state.js'
 import type { LoadTotals } from './broker/placement/loads.js'
 import type { Directory } from './broker/accounts/directory.js'
@@ -35,6 +36,8 @@ export interface Inspection {
   }
   readonly role: ServerStatus['role']
   readonly parent: ServerId | undefined
+  /** Undefined in the available mode. */
+  readonly service: Service | undefined
   readonly childIds: readonly ServerId[]
   /** The number of hops to the root. */
   readonly depth: number
@@ -97,6 +100,7 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
   return {
     role: role.now.name,
     parent: role.now.name === 'child' ? role.now.parentId : undefined,
+    service: needs.mode.strict?.availability.service,
     childIds: [...children.all()].map((child) => child.id),
     depth: role.isRoot ? 0 : deadpool.path.length,
     acquaintances: () => {
@@ -200,7 +204,10 @@ export function statusOf(needs: Parts): ServerStatus {
     lost: needs.lostServers.status,
     peers: needs.options.peers,
     settings: needs.options.settings?.concat(needs.gatekeeper.inheritedFlags()),
-    strict: needs.strict && { ...needs.strict.status, isNeeded: needs.draining.whyNeeded !== undefined },
+    strict: needs.mode.strict && {
+      ...needs.mode.strict.status,
+      isNeeded: needs.draining.whyNeeded !== undefined,
+    },
     leaving: role.isLeaving,
     draining: role.isDrainRequested,
     diskStalled: role.isDiskStalled,

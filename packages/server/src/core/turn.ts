@@ -51,7 +51,7 @@ export interface TurnNeeds extends Pick<
   | 'retention'
   | 'sequencer'
   | 'sessionOperations'
-  | 'strict'
+  | 'mode'
   | 'time'
   | 'tracing'
   | 'turnBudget'
@@ -199,7 +199,7 @@ export class Turn {
     intake.acknowledge()
     // Advance the commit index only after this turn's ACKs have been handled and its new entries appended.
     commit.advance()
-    this.needs.strict?.review()
+    this.needs.mode.strict?.review()
     const hasAppliedControl = this.#applyCommitted()
     // Send the log to the children with this turn's commit index, so that they deliver as early as this server.
     downlink.flush()

@@ -34,6 +34,7 @@ import { openData } from './disk/open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
 import { PeerNames } from './links/peer-names.js'
 import { RecordConnections } from './links/record-connection.js'
+import { RecordFolder } from './record-folder/record-folder.js'
 import { RefusalLog } from './logging/refusal-log.js'
 import { addressOfRemote } from './options/remote-address.js'
 import { sharedSettings } from './options/shared-settings.js'
@@ -168,7 +169,11 @@ class ServerShell implements RunningServer {
       (query) => this.#http.cluster.answer(query),
     )
     this.#clock = new TimestampConnection(handle, identity)
-    this.#record = new RecordConnections(handle, identity)
+    this.#record = new RecordConnections(
+      handle,
+      identity,
+      new RecordFolder(handle, () => ({ id: this.status().id, hasDisk: this.#disk !== undefined })),
+    )
     this.#hashing = new SecretHashing(handle)
     this.#accounts = openAccounts(options, handle, this.warn)
     this.#dialTls = identity.tls

@@ -43,6 +43,7 @@ function turnWithCounts() {
     nextDeadlineMs: () => fanOut.atMs,
   }
   Object.assign(rest, {
+    mode: {},
     time,
     turnChanges,
     turnBudget,

@@ -51,8 +51,8 @@ function linesOfUnchecked({ coverage, faults }: SimulationSummary): string[] {
   const lines = coverage
     .filter(({ checked }) => checked === 0)
     .map(({ guarantee }) => `not checked, because every case was excused: ${guarantee}`)
-  if (faults !== 'outages' && faults !== 'strict-outages')
-    lines.push('not checked: liveness during faults, which only --faults outages and strict-outages check')
+  if (!faults.endsWith('outages'))
+    lines.push('not checked: liveness during faults, which only the outages mixes check')
   return [...lines, 'the verdict covers only what these runs checked:']
 }
 

@@ -5,6 +5,7 @@ import type { ServerPlan, WorldPlan } from './plan/world-plan.js'
 import { Disk, type DiskPace } from './processes/disk.js'
 import type { ForeignServer } from './processes/foreign-server.js'
 import type { Provisioner } from './processes/provisioner.js'
+import type { Member, RecordShelf } from './processes/record-shelf.js'
 import { ServerProcess } from './processes/server-process.js'
 import { simulatedTiming } from './simulated-timing.js'
 import type { WorldParts } from './world-parts.js'
@@ -40,7 +41,13 @@ export class Hosts {
   /** Servers of another version, by the host that each runs or ran on. */
   readonly #foreign = new Map<string, ForeignServer>()
 
-  constructor(parts: WorldParts, plan: WorldPlan, clock: ClockAddress, provisioner: Provisioner | undefined) {
+  constructor(
+    parts: WorldParts,
+    plan: WorldPlan,
+    clock: ClockAddress,
+    provisioner: Provisioner | undefined,
+    private readonly shelf: RecordShelf,
+  ) {
     this.#parts = parts
     this.#plan = plan
     this.#clock = clock
@@ -74,7 +81,7 @@ export class Hosts {
       name: asServerName(name),
       host: moves === 0 ? name : `${name}-${moves}`,
       port: firstPort + slot + 100 * moves,
-      secret: `secret of ${this.#plan.minInSync === undefined ? name : 'all'}`,
+      secret: `secret of ${this.#plan.minInSync === undefined || this.#plan.recordHome === 'file' ? name : 'all'}`,
     }
   }
 
@@ -93,7 +100,6 @@ export class Hosts {
       this.#moves.set(name, (this.#moves.get(name) ?? 0) + 1)
     const disk = plan.disk === true ? this.diskOf(name) : undefined
     const isContinued = disk !== undefined && before?.options.disk === disk && !disk.isFull
-    const { minInSync } = this.#plan
     // If the server that is to found a strict cluster restarts before the first term, do not configure a parent for it.
     // Otherwise every server would wait to join another.
     const mustFound = before?.core.status().strict?.term === 0
@@ -133,7 +139,8 @@ export class Hosts {
       codec: this.#plan.codec,
       wholeChunks: this.#plan.wholeChunks === true,
       newestLevel: plan.speaks,
-      strict: minInSync === undefined ? undefined : { minInSync, freshKey: `key of ${name} ${run}` },
+      strict: this.#strictOptions(plan, `key of ${name} ${run}`),
+      shelf: this.shelf,
       outsideAccounts: this.#plan.hasTokens,
       ...(this.#provisioner === undefined ? {} : this.#provisioner.optionsFor(plan)),
     })
@@ -148,6 +155,24 @@ export class Hosts {
         wish: { filter: undefined, perSecond, withActivities: true },
       })
     return server
+  }
+
+  #strictOptions({ mode }: ServerPlan, freshKey: string): ServerOptions['strict'] {
+    const { minInSync, recordHome: home } = this.#plan
+    if (mode === 'no-flag') return { minInSync: minInSync ?? 2, freshKey, home: home ?? 'clock' }
+    return minInSync === undefined ? undefined : { minInSync, freshKey, ...(home && { home }) }
+  }
+
+  /** A member is named after the first process that used its disk. */
+  memberOf(id: Member['id']): Member {
+    const first = this.servers.find((server) => server.id === id)!
+    const { disk } = first.options
+    const isAlive =
+      disk === undefined
+        ? first.isAlive
+        : this.servers.some((each) => each.isAlive && each.options.disk === disk)
+    const hasDisk = disk !== undefined
+    return { id, isAlive, hasDisk, isLost: !isAlive && (!hasDisk || this.#disks.get(first.host) !== disk) }
   }
 
   /** The options that decide which server founds the cluster. `ServerProcess` passes them to its core. */

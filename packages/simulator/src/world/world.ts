@@ -4,6 +4,7 @@
  */
 import type { Address, LogIndex, Platform } from '@jwp/protocol'
 import { Random } from '@jwp/protocol'
+import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
 import type { StoredState } from '@jwp/server/core'
 import { EventQueue } from './event-queue.js'
 import type { FaultScene } from './faults/fault-scene.js'
@@ -43,6 +44,8 @@ import { Phone } from './processes/phone.js'
 import { PlainClient } from './processes/plain-client.js'
 import { Provisioner } from './processes/provisioner.js'
 import { accountRequest, firstBatchRequest, MemberClient } from './processes/member-client.js'
+import { Promoter } from './processes/promoter.js'
+import { RecordShelf } from './processes/record-shelf.js'
 import { RoomClient } from './processes/room-client.js'
 import type { ServerProcess } from './processes/server-process.js'
 import { IndependentClient } from './processes/independent-client.js'
@@ -67,6 +70,7 @@ export class World implements FaultScene {
   readonly queue = new EventQueue(worldStartMs)
   readonly network: Network
   readonly clock: ClockProcess
+  readonly shelf: RecordShelf
   readonly clockReplicas: ClockReplicas | undefined
   /** All server processes, including dead ones, in start order. */
   readonly servers: readonly ServerProcess[]
@@ -113,12 +117,13 @@ export class World implements FaultScene {
       plan.growth === undefined
         ? undefined
         : new Provisioner(this.#parts, plan.growth, (server) => this.addServer(server))
-    this.clock = new ClockProcess(this.#parts)
+    this.shelf = new RecordShelf(this.#parts, (id) => this.#hosts.memberOf(id))
+    this.clock = new ClockProcess(this.#parts, this.shelf)
     this.clock.start()
     this.clock.isErratic = plan.hasErraticClock === true
     this.clockReplicas = plan.clockReplicas && new ClockReplicas(this.#parts, this.clock, plan.clockReplicas)
     const clocks = this.clockReplicas?.addresses ?? { host: this.clock.host, port: this.clock.port }
-    this.#hosts = new Hosts(this.#parts, plan, clocks, provisioner)
+    this.#hosts = new Hosts(this.#parts, plan, clocks, provisioner, this.shelf)
     this.servers = this.#hosts.servers
     for (const server of plan.servers) this.queue.after(server.startAtMs, () => this.startServer(server.name))
     for (const client of plan.clients) this.queue.after(client.startAtMs, () => this.startClient(client))
@@ -187,6 +192,7 @@ export class World implements FaultScene {
       this.counters.push(
         new CounterClient(this.#parts, `k${k}`, this.#endpointsOf(plan.servers.map(({ name }) => name))),
       )
+    if (plan.recordHome !== undefined) new Promoter(this, (id) => this.#hosts.memberOf(id)).watch()
     if (plan.readsHistory === true) this.historyReader = new HistoryReader(this.#parts, () => this.alive())
     for (const fault of plan.faults) {
       if (fault.atMs < plan.harmMs) this.queue.after(fault.atMs, () => strikeFault(this, fault))
@@ -196,6 +202,25 @@ export class World implements FaultScene {
   observe(observer: Observer): void {
     this.#observers.add(observer)
     if (observer.watchesTopics === true) this.#topicObservers.add(observer)
+  }
+
+  /** The record of a strict cluster. */
+  get record(): ClusterRecord | undefined {
+    return this.clock.record ?? this.shelf.latest
+  }
+
+  /** Whether the record lists this server. A member with a disk is named after the first process that used it. */
+  isMember(server: ServerProcess): boolean {
+    const { disk } = server.options
+    const users = disk === undefined ? [server] : this.servers.filter(({ options }) => options.disk === disk)
+    return users.some(({ id }) => this.record?.members.includes(id))
+  }
+
+  isSpared(server: ServerProcess): boolean {
+    if (this.plan.sparesLastMember !== true || server.options.disk !== undefined) return false
+    const isStaying = (id: MemberId): boolean =>
+      !this.#hosts.memberOf(id).isLost && !this.servers.some((each) => each.id === id && each.isAskedToLeave)
+    return !(this.record?.members ?? []).some((id) => id !== server.id && isStaying(id))
   }
 
   /** Milliseconds since the world began. */

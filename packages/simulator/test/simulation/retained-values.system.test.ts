@@ -1,12 +1,12 @@
 /**
  * The simulator generates clients that use expiring retained values only in strict mode. This test adds such clients to
- * runs in the default mode.
+ * runs in the available mode.
  */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { drawPlan, faultMixes, runPlan } from '@jwp/simulator/world'
 
-test('in the default mode, reads and watchers of retained values survive crashes', (t) => {
+test('in the available mode, reads and watchers of retained values survive crashes', (t) => {
   let reads = 0
   for (let seed = 1; seed <= 30; seed++) {
     const plan = drawPlan(seed, faultMixes.processes)

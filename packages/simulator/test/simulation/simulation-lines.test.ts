@@ -31,7 +31,7 @@ test('the summary names the unchecked guarantees before its verdict', (t) => {
     lines.filter((line) => line.startsWith('not checked')),
     [
       'not checked, because every case was excused: users stay online',
-      'not checked: liveness during faults, which only --faults outages and strict-outages check',
+      'not checked: liveness during faults, which only the outages mixes check',
     ],
   )
   t.is(lines.at(-1), 'all guarantees held')

@@ -73,6 +73,6 @@ export function strictFindings(servers: readonly ServerStatus[]): Finding[] {
     ]
   })
   if (strictOnes.length === 0 || others.length === 0) return findings
-  const what = `--strict differs: on at ${strictOnes.join(', ')}; off at ${others.join(', ')}`
+  const what = `the mode differs: strict at ${strictOnes.join(', ')}; available at ${others.join(', ')}`
   return [...findings, { kind: 'wrong', what, next: 'restart the servers in the same mode' }]
 }

@@ -91,7 +91,11 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `${root.name} is the only server: no failover available`,
       `add a server: jwp server -lp … -rp ${root.port}`,
     )
-  else if (root !== undefined && root.strict === undefined && !root.children.some(({ core }) => core))
+  else if (
+    root !== undefined &&
+    (root.strict === undefined || root.strict.home !== undefined) &&
+    !root.children.some(({ core }) => core)
+  )
     risk(
       `${root.name} has no in-sync child: messages may be lost if it fails now`,
       'check again shortly; if this persists, the links to its children are too slow',

@@ -25,14 +25,16 @@ function forkFindings(servers: readonly ServerStatus[]): Finding[] {
   if (hosts.size < 2 || servers.some(({ strict }) => strict !== undefined)) return []
   return [
     risk(
-      `the cluster can fork: it runs in the default mode on ${hosts.size} hosts, so each side of a partition orders its own messages`,
+      `the cluster can fork: it runs in the available mode on ${hosts.size} hosts, so each side of a partition orders its own messages`,
       'for one order through any partition, use strict mode on three hosts, as jwp init sets it up',
     ),
   ]
 }
 
 function serverFindings(strict: StrictStatus, usable: readonly ServerStatus[]): Finding[] {
-  const { minInSync, members } = strict
+  const { minInSync, members, home } = strict
+  // Without `--strict`, a cluster commits with any one member, and a single server has its own finding.
+  if (home !== undefined) return []
   const limit = `(--min-in-sync is ${minInSync})`
   if (usable.length <= minInSync)
     return [risk(`there is no spare server: commits stop if one fails ${limit}`, 'start another server')]

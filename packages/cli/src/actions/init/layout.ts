@@ -67,7 +67,7 @@ function checkHosts({ hosts, strict }: Layout): void {
   if (strict && hosts.length === 2)
     throw CliFailure.usage(
       'two hosts cannot fail over safely: neither can tell a dead peer from a broken link, so the loss of either would stop all commits',
-      'use three hosts or one; or add --no-strict for the default mode, in which a partition gives each side its own order',
+      'use three hosts or one; or add --no-strict for the available mode, in which a partition gives each side its own order',
     )
 }
 
@@ -91,7 +91,7 @@ function checkChange(previous: Layout, next: Layout): void {
   if (previous.namespace !== next.namespace && next.target === 'kubernetes')
     throw CliFailure.usage(`this folder is for the namespace ${previous.namespace}`, advice)
   if (previous.strict && !next.strict)
-    throw CliFailure.usage('a strict cluster cannot return to the default mode', advice)
+    throw CliFailure.usage('a strict cluster cannot return to the available mode', advice)
   const missing = foundersOf(previous).find((host) => !next.hosts.includes(host))
   if (missing !== undefined)
     throw CliFailure.usage(

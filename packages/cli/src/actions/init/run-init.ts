@@ -29,7 +29,7 @@ export async function runInit(path: string, flags: LayoutFlags, renews: boolean)
 
 function describe(layout: Layout): string {
   const { hosts, strict, target } = layout
-  const mode = strict ? 'strict mode' : 'the default mode'
+  const mode = strict ? 'strict mode' : 'the available mode'
   const clocks = hasEtcd(layout) ? 'three clocks on etcd' : 'one clock'
   return `${target === 'kubernetes' ? 'the pods ' : ''}${hosts.join(', ')} in ${mode}, with ${clocks}`
 }
@@ -38,7 +38,7 @@ function warningsFor(layout: Layout, previous: Layout | undefined): string[] {
   const warnings: string[] = []
   const guide = 'docs/operate/deployment.md'
   if (!layout.strict && layout.hosts.length > 1)
-    warnings.push('in the default mode, a partition gives each side its own order')
+    warnings.push('in the available mode, a partition gives each side its own order')
   if (layout.name !== undefined && layout.proxy === undefined && layout.target !== 'kubernetes')
     warnings.push('without --proxy, all private addresses are exempt from the per-address limits')
   if (previous?.strict === false && layout.strict)

@@ -55,7 +55,7 @@ export function explainStop({ exitCode, info, code }: StopReason, { remote }: Jo
     version: sameVersion,
     outdated: sameVersion,
     restored: undefined,
-    mode: `use the same --strict and --clock here and at ${address}`,
+    mode: `use the same --strict or --no-strict, and the same --clock, here and at ${address}`,
     tls: `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${address} trusts`,
     secret: `-s <secret>, using the -ms of ${address}`,
     'name-taken': 'use another --name (or -lp), or wait until the old server has timed out',

@@ -4,9 +4,8 @@
  */
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { replaceFileSync } from '@jwp/transport/internal'
+import { stateFolder, replaceFileSync } from '@jwp/transport/internal'
 import { CliFailure } from '../../shared/failure/cli-failure.js'
 
 export interface UserPassword {
@@ -23,13 +22,7 @@ export interface PendingPasswords {
 }
 
 /** Not in the default runtime folder, which a reboot empties. */
-function pendingFolder(): string {
-  const { JWP_RUNTIME_DIR, XDG_STATE_HOME } = process.env
-  return join(
-    JWP_RUNTIME_DIR || join(XDG_STATE_HOME || join(homedir(), '.local', 'state'), 'jwp'),
-    'new-passwords',
-  )
-}
+const pendingFolder = (): string => join(stateFolder(), 'new-passwords')
 
 /** @throws CliFailure */
 export function readPending(): PendingPasswords[] {

@@ -60,7 +60,7 @@ export const initOptions = defineOptions({
     kind: toggle,
     negatable: true,
     otherwise: 'strict',
-    help: 'Use strict mode. --no-strict gives the default mode, with one clock and no etcd',
+    help: 'Use strict mode. --no-strict gives the available mode, with one clock and no etcd',
   },
   image: {
     flag: 'image',

@@ -1,9 +1,11 @@
 /**
- * The two values that replicated clocks store in etcd: the leader's lease, and a strict cluster's term and membership.
+ * The values that replicated clocks store in etcd: the leader's lease, and the records of strict clusters.
  */
 import { leaseRecordFromWire, type LeaseRecord } from '@jwp/clock-server/core'
+import type { Check } from '@jwp/protocol'
 import { clusterRecordShape } from '@jwp/protocol/internal'
 import type { RecordStore } from '../record-keeper.js'
+import { recordListShape, type RecordStores } from '../record-keepers.js'
 import { EtcdCensus } from './etcd-census.js'
 import { EtcdRecord, type EtcdRecordOptions } from './etcd-record.js'
 
@@ -18,17 +20,25 @@ export const etcdLease = (options: RecordLocation): EtcdRecord<LeaseRecord> =>
   })
 
 /**
- * Stores a strict cluster's term, root and members in etcd. Standby clocks may write them too, because etcd's
- * compare-and-set resolves conflicts.
+ * Stores the records under the clock's key. Standby clocks may write them too, because etcd's compare-and-set resolves
+ * conflicts.
  */
-export function etcdRecords(options: RecordLocation, warn: (info: string) => void): RecordStore {
-  const etcd = new EtcdRecord({
-    ...options,
-    parse: (value) => clusterRecordShape(value, 'the record'),
-    describeDamage: (why) =>
-      `etcd key ${options.key} does not hold a cluster record (${why}): delete it, and run "jwp promote"`,
-  })
-  const census = new EtcdCensus(options.endpoints, (index) => etcd.probe(index), warn)
+export function etcdRecords(options: RecordLocation, warn: (info: string) => void): RecordStores {
+  const recordAt = <Value>(key: string, shape: Check<Value>): EtcdRecord<Value> =>
+    new EtcdRecord({
+      ...options,
+      key,
+      parse: (value) => shape(value, 'the record'),
+      describeDamage: (why) =>
+        `etcd key ${key} does not hold a cluster record (${why}): delete it, and run "jwp promote"`,
+    })
+  const single = recordAt(`${options.key}/cluster`, clusterRecordShape)
+  const listed = recordAt(`${options.key}/clusters`, recordListShape)
+  const census = new EtcdCensus(options.endpoints, (index) => single.probe(index), warn)
+  return { single: storeOf(single, census), listed: storeOf(listed, census) }
+}
+
+function storeOf<Value>(etcd: EtcdRecord<Value>, census: EtcdCensus): RecordStore<Value> {
   return {
     etcdMembers: () => census.latest(),
     read: () => etcd.read(),

@@ -1,5 +1,6 @@
 /** The startup options that the replication and broker layers read. */
 import type { Address, ClockAddresses, ServerId, ServerStatus } from '@jwp/protocol'
+import type { RecordHome } from '@jwp/protocol/internal'
 import type { CoreSection } from '@jwp/protocol/options'
 import type { ServerOptionValues } from '../flags/server-options.js'
 
@@ -43,10 +44,21 @@ export interface CoreOptions {
   readonly limits: Limits
   /** Client limit and autoscaling. Default: unlimited. */
   readonly growth?: GrowthOptions | undefined
-  /** Strict mode, which needs `disk`. `freshKey` is random, and becomes the key of a cluster that this server founds. */
-  readonly strict?: { readonly minInSync: number; readonly freshKey: string } | undefined
+  /** Undefined in the available mode. A server without a flag may change it once, to its cluster's (`ClusterMode`). */
+  readonly strict?: StrictOptions | undefined
   /** Caps the supported feature level (`levels.ts`), for simulated upgrades. */
   readonly newestLevel?: number | undefined
+}
+
+export interface StrictOptions {
+  /** Random. It becomes the key of a cluster that this server founds. */
+  readonly freshKey: string
+  /** Where such a cluster keeps its record. Undefined with `--strict`, which needs `disk`. */
+  readonly home?: RecordHome | undefined
+  /** The fewest members of a cluster that runs with `--strict`. In any other, one suffices. */
+  readonly minInSync: number
+  /** The disk does not flush its writes, so this server cannot join a cluster that runs with `--strict`. */
+  readonly isUnsynced?: boolean | undefined
 }
 
 export interface GrowthOptions {

@@ -188,12 +188,10 @@ export class Clients {
         return this.needs.login.enqueue(client, command.request, () =>
           this.#run(client, command, () => command, true),
         )
-      if (loginGate.holds(client, command)) {
-        const request = command.type === 'register' ? 'registration' : 'login'
-        return loginGate.wait(client, request, () =>
+      if (loginGate.holds(client, command))
+        return loginGate.wait(client, command, () =>
           this.#run(client, command, () => command, command.type === 'login'),
         )
-      }
       if (command.type === 'publish' && loginGate.holdsMessages)
         return loginGate.holdMessage(client, () => this.#run(client, command, () => command))
       if (command.type === 'subscribe' && !wasHeld && subscribing.isAsking(client, command))

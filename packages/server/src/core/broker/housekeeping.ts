@@ -20,7 +20,7 @@ import type { RoomMembers } from './rooms/room-members.js'
 import type { Sessions } from './sessions/sessions.js'
 import type { Takeovers } from './sessions/takeovers.js'
 
-export interface HousekeepingNeeds extends Pick<ReplicationServices, 'role' | 'strict'> {
+export interface HousekeepingNeeds extends Pick<ReplicationServices, 'role' | 'mode'> {
   readonly balance: Pick<Balance, 'advance' | 'isAtRest'>
   readonly capacity: Pick<Capacity, 'advance' | 'waitingCount'>
   readonly draining: Pick<Draining, 'advance'>
@@ -80,7 +80,8 @@ export class Housekeeping {
    * redirected.
    */
   #closeIfStalled(): void {
-    const { strict, sessions } = this.needs
+    const { sessions } = this.needs
+    const { strict } = this.needs.mode
     if (strict?.availability.service !== 'off') return
     for (const client of [...sessions.all()])
       if (client.member !== undefined) sessions.close(client, { reason: 'server-unavailable' })

@@ -55,7 +55,10 @@ export interface StreamServices {
   readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter' | 'spentUs'>
   readonly policies: Only<'policies', 'purgedUpTo'>
   readonly retained: Only<'retained', 'isLongSearch' | 'matching' | 'of' | 'wasOvertaken'>
-  readonly barrier: Only<'barrier', 'ask' | 'catchUp' | 'catchUpAfterStall' | 'isBehindAfterStall' | 'mark'>
+  readonly barrier: Only<
+    'barrier',
+    'ask' | 'catchUp' | 'catchUpAfterStall' | 'isBehindAfterStall' | 'lastStallMs' | 'mark'
+  >
   readonly commit: Only<'commit', 'applied'>
   readonly log: Only<'log', 'activitiesBetween' | 'base' | 'runFrom'>
   readonly wallClock: Only<'wallClock', 'hybridMs'>

@@ -184,8 +184,10 @@ export const sharedServerOptions = defineOptions({
   strict: {
     flag: 'strict',
     kind: toggle,
+    negatable: true,
+    otherwise: "the cluster's mode; a new cluster is strict, and commits with one server",
     group: groups.tree,
-    help: 'Keep one order through any partition: the side that cannot commit waits. Needs --data; the same on all servers',
+    help: 'Commit only what --min-in-sync servers have on disk; needs --data and a clock. With --no-strict, every side of a partition keeps working, in its own order',
   },
   minInSync: {
     flag: 'min-in-sync',
@@ -195,7 +197,7 @@ export const sharedServerOptions = defineOptions({
     group: groups.tree,
     needs: ['strict'],
     mustMatch: true,
-    help: 'In strict mode, commit only while at least this many servers store each entry',
+    help: 'With --strict, commit only while at least this many servers store each entry',
     raise: 'survives the loss of more disks',
     lower: 'keeps committing with fewer servers',
   },

@@ -7,7 +7,7 @@ import type { Shared } from '../base/shared.js'
 import { withFields } from '../base/with-fields.js'
 import { AloneCheck } from './commit/alone-check.js'
 import { Commit, type CommitRule } from './commit/commit.js'
-import { DefaultRule } from './commit/default-rule.js'
+import { ChildRule } from './commit/child-rule.js'
 import { InSyncChildren } from './commit/in-sync-children.js'
 import { StabilityDemand } from './commit/stability-demand.js'
 import { StableIndex } from './commit/stable-index.js'
@@ -85,6 +85,7 @@ export interface Surroundings extends Shared {
   readonly outbox: Effects<ReplicationEffect>
   /** Is not used before the first input, so it may be filled in later. */
   readonly host: ReplicationHost
+  readonly limitsInForce: { leaveStrictMode(): void }
   readonly logStore: LogStore | undefined
   readonly logCache: LogCacheLimits | undefined
   readonly treeListeners: TreeListeners
@@ -121,6 +122,7 @@ export class Components extends withFields<Surroundings>() {
   readonly inSync: InSyncChildren = new InSyncChildren(this)
   readonly aloneCheck: AloneCheck = new AloneCheck(this)
   readonly commit: Commit = new Commit(this)
+  readonly childRule: ChildRule = new ChildRule(this)
   readonly stable: StableIndex = new StableIndex(this)
   readonly demand = new StabilityDemand()
 
@@ -174,17 +176,28 @@ export class Components extends withFields<Surroundings>() {
   readonly revocations: RevocationsFirst = new RevocationsFirst(this)
   readonly forks: Forks = new Merging(this)
 
-  /** Undefined in the default mode. */
-  readonly strict: StrictMode | undefined =
-    this.options.strict && new StrictMode({ ...this, ...this.options.strict })
-  readonly commitRule: CommitRule = this.strict?.members ?? new DefaultRule(this)
+  /** Use `strict`, except for links, which may outlast the mode. */
+  readonly strictMode: StrictMode | undefined =
+    this.options.strict && new StrictMode(this, this.options.strict)
+
+  /** Undefined in the available mode, to which a server may switch after its start. */
+  get strict(): StrictMode | undefined {
+    return this.options.strict && this.strictMode
+  }
+
+  get commitRule(): CommitRule {
+    return this.strict?.members ?? this.childRule
+  }
+
+  /** For the layers above, which copy what they use. */
+  readonly mode: { readonly strict: StrictMode | undefined } = this
 
   readonly linkOwners: Readonly<Record<LinkPurpose, LinkOwner>> = linkOwnersOf(this)
 }
 
 /** Assigns each link purpose to the component that handles it. */
 function linkOwnersOf(components: Components): Record<LinkPurpose, LinkOwner> {
-  const { host, strict } = components
+  const { host } = components
   return {
     unknown: new UnknownPeers(components),
     child: new ChildLinks(components),
@@ -195,10 +208,13 @@ function linkOwnersOf(components: Components): Record<LinkPurpose, LinkOwner> {
     'liveness-probe': components.aloneCheck,
     'crash-probe': components.crashCheck,
     get 'quorum-check'() {
-      return strict!.quorumCheck
+      return components.strictMode!.quorumCheck
+    },
+    get 'reach-check'() {
+      return components.strictMode!.reachCheck
     },
     get 'move-up'() {
-      return strict!.moveUp
+      return components.strictMode!.moveUp
     },
     get offer() {
       return host.linkOwners.offer

@@ -4,12 +4,13 @@ import { Components, type Surroundings } from './components.js'
 import type { ReplicationHost } from './host.js'
 import { LogFollowers, type LogFollower } from './log/log-follower.js'
 import type { LogCacheLimits, LogStore } from './log/log-store.js'
+import type { StrictMode } from './strict/strict-mode.js'
 import { TreeListeners, type TreeListener } from './tree/tree-listener.js'
 
 export type Replication = ReturnType<typeof createReplication>
 
 export function createReplication(
-  shared: Pick<Surroundings, keyof Shared>,
+  shared: Pick<Surroundings, keyof Shared | 'limitsInForce'>,
   host: ReplicationHost,
   disk: { readonly log?: LogStore; readonly logCache?: LogCacheLimits } = {},
 ) {
@@ -59,7 +60,7 @@ const services = [
   'crashCheck',
   'otherTrees',
   'childHandover',
-  'strict',
+  'mode',
   'leaving',
   'quarantine',
   'snapshotInstall',
@@ -137,7 +138,7 @@ const logFollowersOf = (components: Components): LogFollower[] => [
 
 /** The components with timers, in the order in which they tick. */
 const timedOf = (components: Components) => [
-  ...ifStrict(components),
+  strictTimers(components),
   components.search,
   components.otherTrees,
   components.joinRequests,
@@ -158,7 +159,7 @@ const timedOf = (components: Components) => [
 
 /** The components whose deadlines can move in a turn that carries only messages. */
 const timedByTrafficOf = (components: Components) => [
-  ...ifStrict(components),
+  strictTimers(components),
   components.sequencer,
   components.receipts,
   components.persistence,
@@ -170,5 +171,11 @@ const timedByTrafficOf = (components: Components) => [
   components.quarantine,
   components.revocations,
 ]
+
+/** The lists of timers are made once, but a server may leave strict mode. */
+const strictTimers = (components: Components): Pick<StrictMode, 'nextDeadlineMs' | 'tick'> => ({
+  tick: () => components.strict?.tick(),
+  nextDeadlineMs: () => components.strict?.nextDeadlineMs(),
+})
 
 const ifStrict = ({ strict }: Components) => (strict === undefined ? [] : [strict])

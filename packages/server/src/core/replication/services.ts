@@ -122,8 +122,12 @@ export interface TreeServices {
   readonly crashCheck: Pick<CrashCheck, 'hasCrashed'>
   readonly otherTrees: Pick<OtherTrees, 'silent'>
   readonly childHandover: Pick<ChildHandover, 'advance'>
-  readonly strict?:
-    Pick<StrictMode, 'availability' | 'checkReplaceable' | 'promotedTerm' | 'status'> | undefined
+  readonly mode: {
+    /** Undefined in the available mode, to which a server may switch after its start. */
+    readonly strict:
+      | Pick<StrictMode, 'availability' | 'checkReplaceable' | 'clusterMode' | 'promotedTerm' | 'status'>
+      | undefined
+  }
   readonly leaving: Pick<Leaving, 'begin'>
   readonly quarantine: Pick<Quarantine, 'hasStartedEmpty' | 'isOn'>
   readonly snapshotInstall: Pick<SnapshotInstall, 'isWaiting'>

@@ -1,11 +1,12 @@
 /**
- * In strict mode, reads and writes the cluster record (term, root and members) that the clock servers store. Any
- * clock can answer, and several may be asked at once, so each has a link of its own.
+ * In strict mode, reads and writes the cluster record (term, root and members) at its home. Any clock can answer, and
+ * several may be asked at once, so each has a link of its own.
  */
-import { clockMessageFromWire } from '@jwp/protocol'
+import { clockMessageFromWire, type ClockAddress } from '@jwp/protocol'
 import { recordResultShape, type RecordRequest } from '@jwp/protocol/internal'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import { ClockConnection } from './clock-connection.js'
+import type { RecordFolder } from '../record-folder/record-folder.js'
 import type { ServerIdentity } from './dial-identity.js'
 
 /** The error text of a clock that is too old to keep a record. */
@@ -17,17 +18,21 @@ export class RecordConnections {
   constructor(
     private readonly handle: (input: ServerInput) => void,
     private readonly identity: ServerIdentity,
+    private readonly folder: Pick<RecordFolder, 'ask' | 'close'>,
   ) {}
 
   ask(effect: ServerEffectOf<'ask-record'>): void {
-    const key = `${effect.clock.host}:${effect.clock.port}`
+    const { clock } = effect
+    if (clock === undefined) return this.folder.ask(effect)
+    const key = `${clock.host}:${clock.port}`
     const connection = this.#byClock.get(key) ?? new RecordConnection(this.handle, this.identity)
     this.#byClock.set(key, connection)
-    connection.ask(effect)
+    connection.ask(clock, effect)
   }
 
   close(): void {
     for (const connection of this.#byClock.values()) connection.close()
+    this.folder.close()
   }
 }
 
@@ -39,8 +44,8 @@ class RecordConnection extends ClockConnection<RecordRequest> {
     super(identity)
   }
 
-  ask({ clock, nonce, write, anew }: ServerEffectOf<'ask-record'>): void {
-    this.send(clock, { type: 'RECORD', nonce, write }, anew)
+  ask(clock: ClockAddress, { nonce, cluster, write, anew }: ServerEffectOf<'ask-record'>): void {
+    this.send(clock, { type: 'RECORD', nonce, ...(cluster !== undefined && { cluster }), write }, anew)
   }
 
   protected encode(request: RecordRequest): object {

@@ -42,9 +42,9 @@ export function describeEvent(event: ServerEvent): string {
     case 'clock-back':
       return 'clock connection restored'
     case 'not-committing':
-      return `not committing, so clients are refused: ${event.info}`
+      return `not committing: ${event.info}`
     case 'committing':
-      return 'committing: clients are accepted'
+      return 'committing: clients are served'
     case 'calendar-jumped':
       return event.byMs > 0
         ? `wall clock jumped forward by ${formatDuration(event.byMs)} (suspend or time change): hybrid time follows it`

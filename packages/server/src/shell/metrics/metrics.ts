@@ -111,7 +111,7 @@ function describeQuotas(registry: MetricsRegistry, status: () => ServerStatus): 
 }
 
 function sparesAt({ role, strict }: ServerStatus): Map<string, number> {
-  if (role !== 'root' || strict?.service !== 'on') return new Map()
+  if (role !== 'root' || strict?.service !== 'on' || strict.home !== undefined) return new Map()
   const spares = Object.entries({ ...sparesOf(strict) })
   return new Map(spares.flatMap(([part, count]) => (count === undefined ? [] : [[part, count]])))
 }

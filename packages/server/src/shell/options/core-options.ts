@@ -12,7 +12,8 @@ import { sharedSettings } from './shared-settings.js'
 export type FoundAtStart = Pick<ServerOptions, 'self' | 'incarnation' | 'remote' | 'contacts' | 'disk'>
 
 export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart): ServerOptions {
-  const { autoscale, balance, clock, minInSync = serverOptions.minInSync.default } = options
+  const { autoscale, balance, clock } = options
+  const listensOnNetwork = reachesNetwork(listenHostsOf(options.bindHost, options.advertisedHost))
   const timing = coreSection(serverOptions, 'timing', options)
   const outsideAccounts = (options.authCommand ?? options.authUrl ?? options.authJwtKey) !== undefined
   const authenticates = outsideAccounts || options.clientCa !== undefined
@@ -28,10 +29,9 @@ export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart
     },
     seed: randomBytes(4).readUInt32LE(),
     balance,
-    strict: options.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,
+    strict: strictOf(options, listensOnNetwork),
     outsideAccounts,
-    reachesNetwork:
-      reachesNetwork(listenHostsOf(options.bindHost, options.advertisedHost)) || hasProxy(options),
+    reachesNetwork: listensOnNetwork || hasProxy(options),
     timing: { ...defaultTiming, ...timing, reportEveryMs: reportEveryMsFor(timing.syncEveryMs) },
     limits: {
       ...defaultLimits,
@@ -44,6 +44,14 @@ export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart
       maxServers: autoscale && (autoscale.maxServers ?? autoscaleOptions.maxServers.default),
     },
   }
+}
+
+function strictOf(options: ServerProcessOptions, listensOnNetwork: boolean): ServerOptions['strict'] {
+  const { strict, data, minInSync = serverOptions.minInSync.default } = options
+  if (strict === false) return undefined
+  const given = { minInSync, freshKey: randomBytes(32).toString('hex') }
+  if (strict === true) return given
+  return { ...given, home: listensOnNetwork ? 'clock' : 'file', isUnsynced: data?.sync === false }
 }
 
 /** A proxy on this machine brings the network to a server that listens on loopback. */

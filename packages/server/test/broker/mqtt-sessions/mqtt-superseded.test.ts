@@ -31,7 +31,12 @@ function root() {
     },
     runsBetween: (from: number, to: number) => unapplied.slice(from - 1, to).values() as never,
   }
-  const needs = { platform, persistent: { superseded }, strict: { promotedTerm: 1 }, outbox: { report() {} } }
+  const needs = {
+    platform,
+    persistent: { superseded },
+    mode: { strict: { promotedTerm: 1 } },
+    outbox: { report() {} },
+  }
   const late = new LateMessages(partial({ ...needs, log, commit: { applied: 0 } }))
   const discards = (meta: object = { qos: 1, session: 'key', origin: [7, 1, 2] }) => {
     const run = EntryRun.of({ publisher: home, n: 5, kind: 'activity', body: bodyWith(meta), topic: 'state' })

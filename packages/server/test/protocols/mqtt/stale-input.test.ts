@@ -17,7 +17,7 @@ function wake(isStrict: boolean) {
   const options = { timing: { decideWithinMs: 10_000 }, ...(isStrict && { strict: {} }) }
   const entries: ((index: number) => void)[] = []
   const ownEntries = { publish: (_kind: unknown, _body: unknown, applied?: never) => entries.push(applied!) }
-  const barrier = new Barrier(partial({ time, liveness, options, ownEntries }))
+  const barrier = new Barrier(partial({ time, liveness, options, ownEntries, mode: {} }))
   let handled = 0
   const paused = new Set<unknown>()
   const readFlow = { pause: paused.add.bind(paused), resume: paused.delete.bind(paused) }
@@ -88,7 +88,7 @@ test('in strict mode, a client is not read while more than 16 MiB wait for the c
   t.deepEqual([server.handledAt(1_000), server.paused.size], [16, 0])
 })
 
-test('in the default mode, DISCONNECT ends the wait', (t) => {
+test('in the available mode, DISCONNECT ends the wait', (t) => {
   const server = wake(false)
   server.input.receive(connect(), [publish('a'), disconnect])
   t.is(server.handledAt(0), 2)
@@ -112,7 +112,7 @@ test('a catch-up whose entry is lost starts again', (t) => {
   t.is(server.handledAt(10_000), 1)
 })
 
-test('in the default mode, a message waits for at most 5 s', (t) => {
+test('in the available mode, a message waits for at most 5 s', (t) => {
   const server = wake(false)
   server.publishAt(0)
   t.deepEqual([server.handledAt(4_999), server.handledAt(5_000)], [0, 1])

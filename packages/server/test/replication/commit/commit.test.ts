@@ -3,7 +3,7 @@ import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { asLinkId } from '@jwp/protocol'
 import { defaultLimits } from '@jwp/server/core'
-import { DefaultRule, type DefaultRuleNeeds } from '#dist/core/replication/commit/default-rule.js'
+import { ChildRule, type ChildRuleNeeds } from '#dist/core/replication/commit/child-rule.js'
 import { Commit, type CommitNeeds } from '#dist/core/replication/commit/commit.js'
 import { entryOverheadBytes } from '#dist/core/replication/log/log.js'
 import { ComponentFixture } from '../../support/component-fixture.js'
@@ -25,7 +25,7 @@ class Fixture extends ComponentFixture {
 
   #createCommit(): Commit {
     const stored = (): number => this.stored
-    const needs = partial<CommitNeeds & DefaultRuleNeeds>({
+    const needs = partial<CommitNeeds & ChildRuleNeeds>({
       log: this.log,
       role: this.role,
       children: this.count,
@@ -48,7 +48,7 @@ class Fixture extends ComponentFixture {
       },
     })
     const commit = new Commit(needs)
-    Object.assign(needs, { commit, commitRule: new DefaultRule(needs) })
+    Object.assign(needs, { commit, commitRule: new ChildRule(needs) })
     return commit
   }
 

@@ -1,7 +1,7 @@
 /** An orphan's verdict on an election poll, as a table of cases, and the ranking of candidates. */
 import test from 'ava'
 import { asLinkId, asServerId, asServerName, notAnHeir, type Address, type Position } from '@jwp/protocol'
-import { judgePoll, type ElectionFacts } from '#dist/core/replication/election/default-election.js'
+import { judgePoll, type ElectionFacts } from '#dist/core/replication/election/available-election.js'
 import { isBetterPosition } from '#dist/core/replication/election/position.js'
 import type { Candidate, PollAnswer } from '#dist/core/replication/election/poll.js'
 

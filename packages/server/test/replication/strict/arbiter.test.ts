@@ -4,6 +4,8 @@ import { defaultTiming, type ServerEffectOf } from '@jwp/server/core'
 import type { ClusterRecord, Standing } from '@jwp/protocol/internal'
 import { ClockChoice } from '#dist/core/replication/time/clock-choice.js'
 import { Arbiter, type ArbiterNeeds } from '#dist/core/replication/strict/arbiter.js'
+import { ClusterMode } from '#dist/core/replication/strict/cluster-mode.js'
+import { partial } from '../../support/partial.js'
 
 const [first, ...standbys] = ['a', 'b', 'c'].map((host) => ({ host, port: 3779 }))
 const root = { id: 'a#1', member: 'a#1', host: 'a', port: 3781 }
@@ -20,6 +22,7 @@ class Fixture {
   readonly time = { nowMs: 0 }
   readonly role: { parentLink?: number } = {}
   readonly asked: (ServerEffectOf<'ask-record'> & { atMs: number })[] = []
+  readonly persistence = { strict: { member: 'b#1', key: 'key', version: 1, term: 1 } }
   readonly arbiter = new Arbiter({
     time: this.time,
     role: this.role,
@@ -28,14 +31,18 @@ class Fixture {
     options: { timing: defaultTiming },
     timers: { attachTimeoutMs: () => 400, clockTimeoutMs: () => 100 },
     platform: { sha256Hex: (text: string) => text },
-    persistence: { strict: { member: 'b#1', key: 'key', version: 1, term: 1 } },
+    persistence: this.persistence,
+    clusterMode: new ClusterMode(
+      partial({ persistence: this.persistence, self: { id: 'b#1' } }),
+      partial({}),
+    ),
     outbox: {
       push: (effect: ServerEffectOf<'ask-record'>) => this.asked.push({ ...effect, atMs: this.time.nowMs }),
     },
   } as unknown as ArbiterNeeds)
 
   get story(): string {
-    return this.asked.map(({ clock, atMs }) => `${clock.host}@${atMs}`).join(' ')
+    return this.asked.map(({ clock, atMs }) => `${clock!.host}@${atMs}`).join(' ')
   }
 
   advanceTo(untilMs: number): void {
@@ -47,7 +54,7 @@ class Fixture {
   }
 
   answer(host: string, info?: string): void {
-    const { nonce } = this.asked.findLast(({ clock }) => clock.host === host)!
+    const { nonce } = this.asked.findLast(({ clock }) => clock!.host === host)!
     this.arbiter.answered({ type: 'record-answered', nonce, ...(info === undefined ? { record } : { info }) })
   }
 }

@@ -10,7 +10,9 @@ test('a strict root that was adding a server to the in-sync set still needs its 
   const c = 'c#1' as MemberId
   const record = { version: 1, term: 1, members: [a, b] }
   const arbiter = { member: a, record, write: () => undefined }
-  const members = new MemberSet(partial({ arbiter, minInSync: 2, inSync: { members: () => [b, c] } }))
+  const members = new MemberSet(
+    partial({ arbiter, clusterMode: { minInSync: 2, home: undefined }, inSync: { members: () => [b, c] } }),
+  )
   members.review()
   members.becameRoot()
   t.is(members.awaited.join(), 'b#1,c#1')

@@ -60,7 +60,7 @@ export class AcknowledgedSurvive extends Checker implements Observer {
   judge({ indexByKey }: ShadowLog, skipped: ReadonlySet<string>): void {
     for (const { key, level, atMs, by, witnesses, writers } of this.#all) {
       const hasCopy =
-        this.world.plan.minInSync !== undefined ||
+        (this.world.plan.minInSync !== undefined && this.run.precondition.promise() === 'holds') ||
         writers.some(livesOn) ||
         witnesses.some(({ isAlive }) => isAlive)
       const excuse = skipped.has(key) ? expiredApart : hasCopy ? undefined : 'every server with a copy ended'

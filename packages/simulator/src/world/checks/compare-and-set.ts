@@ -17,7 +17,7 @@ export class CompareAndSet extends Checker {
     const open = new Map(
       this.world.counters.flatMap(({ increments }) => increments.map((each) => [each.text, each])),
     )
-    if (open.size === 0) return
+    if (open.size === 0 || this.run.precondition.promise() !== 'holds') return
     let last = { value: 0, timestamp: 0 }
     for (const { isActivity, topic, body, timestamp } of entries) {
       if (!isActivity || (topic !== counterTopic && topic?.startsWith('$session/$') !== true)) continue

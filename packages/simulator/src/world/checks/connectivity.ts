@@ -11,7 +11,7 @@ export class Connectivity {
   readonly #neighbours = new Map<ServerProcess, readonly ServerProcess[]>()
   readonly #withClock: readonly ServerProcess[]
 
-  constructor({ servers, network, clock, clockReplicas }: World) {
+  constructor({ servers, network, clock, clockReplicas, plan }: World) {
     const works = (a: string, b: string): boolean => !network.isCut(a, b) && !network.isCut(b, a)
     this.healthy = servers.filter(
       ({ state, isAskedToLeave, options }) =>
@@ -21,7 +21,9 @@ export class Connectivity {
     this.hasHungDisk = hung.length > 0
     const reachesClock = (host: string): boolean =>
       clockReplicas?.isUsableFrom(host) ?? works(host, clock.host)
-    this.#withClock = this.healthy.filter(({ host }) => clock.isAnswering && reachesClock(host))
+    this.#withClock = this.healthy.filter(
+      ({ host }) => plan.recordHome === 'file' || (clock.isAnswering && reachesClock(host)),
+    )
     for (const server of this.healthy)
       this.#neighbours.set(
         server,

@@ -64,6 +64,7 @@ import { Quotas } from './quotas.js'
 import { Redirects } from './redirects.js'
 import { Settled } from './settled.js'
 import { Skips } from './skips.js'
+import { KeptClients } from './kept-clients.js'
 import { StrictCommits } from './strict-commits.js'
 import { TimestampAges } from './timestamp-ages.js'
 import { EverywhereLatency } from './everywhere-latency.js'
@@ -260,6 +261,7 @@ export class Judge {
     new PeerTimeouts(this.#run),
     new TreeShape(this.#run),
     new StrictCommits(this.#run),
+    new KeptClients(this.#run),
     this.#accounts,
     new PlainDelivery(this.#run.accuse),
     new ClockHonesty(this.#run),

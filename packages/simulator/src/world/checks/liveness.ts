@@ -102,7 +102,7 @@ export class Liveness extends Checker implements Observer {
     if (period.isFailover && plan.minInSync !== undefined) this.#checkClientsKept(period)
     if (ageMs < recoveryMs) return
     this.#checkService(period)
-    if (plan.minInSync !== undefined) this.#checkMembers(period)
+    if (plan.minInSync !== undefined && plan.recordHome === undefined) this.#checkMembers(period)
   }
 
   #currentPeriod(): Period {
@@ -175,7 +175,7 @@ export class Liveness extends Checker implements Observer {
     const isAble = this.#ableToServe(period.connectivity).includes(mesh[0]!)
     this.#count(period, growsBack, 'periods of unchanged faults', '', isAble)
     const expected = Math.min(mesh.length, this.world.plan.maxChildren + 1)
-    const { length } = mesh.filter((server) => this.#isMember(server))
+    const { length } = mesh.filter((server) => this.world.isMember(server))
     if (isAble && length < expected) this.accuse(growsBack, `${length} of ${expected} servers are members`)
   }
 
@@ -184,17 +184,10 @@ export class Liveness extends Checker implements Observer {
     if (minInSync === undefined)
       return connectivity.reachableFrom(connectivity.healthy.filter((each) => !this.#starting.has(each)))
     return connectivity.reachableFrom(
-      connectivity.healthy.filter((each) => this.#isMember(each) && connectivity.isInQuorum(each, minInSync)),
+      connectivity.healthy.filter(
+        (each) => this.world.isMember(each) && connectivity.isInQuorum(each, minInSync),
+      ),
     )
-  }
-
-  /**
-   * Whether the server is an in-sync member in strict mode. Members are data folders, named after the first process
-   * that used them.
-   */
-  #isMember({ options: { disk } }: ServerProcess): boolean {
-    const { clock, servers } = this.world
-    return servers.some(({ id, options }) => options.disk === disk && clock.record?.members.includes(id))
   }
 
   /** Counts a case once per period, although every sample checks it. */

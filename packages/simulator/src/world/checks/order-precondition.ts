@@ -116,9 +116,10 @@ export class OrderPrecondition implements Observer {
     this.#lostRoot(server)
   }
 
-  /** Whether a root and all its in-sync children have died, outside strict mode. */
+  /** Whether a root and all its in-sync children have died, or in strict mode all members, for good. */
   get hasCoreDied(): boolean {
-    return this.#inSyncDeathsMs.length > 0 && this.#world().plan.minInSync === undefined
+    const { plan, shelf } = this.#world()
+    return plan.minInSync === undefined ? this.#inSyncDeathsMs.length > 0 : shelf.takeoversMs.length > 0
   }
 
   /** Whether a second cluster was founded independently of the first. */
@@ -128,15 +129,24 @@ export class OrderPrecondition implements Observer {
 
   /** Whether total order was guaranteed throughout the run so far, or else the main reason why not. */
   promise(): OrderPromise {
-    if (this.#world().plan.minInSync !== undefined) return 'holds'
+    const { minInSync, recordHome } = this.#world().plan
+    if (recordHome !== undefined && this.isFoundedApart) return 'two trees founded'
+    if (minInSync !== undefined) return this.hasCoreDied ? 'in-sync children died' : 'holds'
     const cause = this.#suspensions()[0]?.cause ?? 'holds'
     return this.isFoundedApart && cause !== 'partitioned too long' ? 'two trees founded' : cause
   }
 
   /** Why two servers may have applied different entries at this index, one at `fromMs` and the other at `toMs`. */
   excuseForFork(index: LogIndex, fromMs: number, toMs: number): string | undefined {
-    if (this.#world().plan.minInSync !== undefined) return undefined
+    const { plan, shelf, queue, elapsedMs } = this.#world()
+    if (plan.minInSync !== undefined && plan.recordHome === undefined) return undefined
     if (index === 1 && this.isFoundedApart) return orderExcuses['two trees founded']
+    if (plan.recordHome !== undefined) {
+      const takeoversMs = shelf.takeoversMs.map((atMs) => atMs - queue.nowMs + elapsedMs)
+      return takeoversMs.some((atMs) => atMs <= toMs && atMs + takeoverMs >= fromMs)
+        ? orderExcuses['in-sync children died']
+        : undefined
+    }
     const suspension = this.#suspensions().find(
       (each) => each.fromMs <= toMs && each.toMs >= fromMs && !this.#isBriefOutage(each.fromMs),
     )

@@ -26,8 +26,8 @@ const isGoneAt = ({ timestamp, expirySeconds, isCleared }: Value, now: Timestamp
 
 export class RetainedValues extends Checker {
   judge(log: ShadowLog): void {
-    const { leaseClients, plan } = this.world
-    const excuse = plan.minInSync !== undefined || isOneHistory(this.run) ? undefined : 'the log has diverged'
+    const { leaseClients } = this.world
+    const excuse = this.#isStrict || isOneHistory(this.run) ? undefined : 'the log has diverged'
     for (const topic of new Set(leaseClients.map((client) => client.topic))) {
       const clients = leaseClients.filter((client) => client.topic === topic)
       const values = this.#valuesOf(topic, clients, log)
@@ -38,6 +38,11 @@ export class RetainedValues extends Checker {
           this.#checkWatcher(client, values)
       }
     }
+  }
+
+  /** The cluster is strict, and has never lost all its members. */
+  get #isStrict(): boolean {
+    return this.world.plan.minInSync !== undefined && this.run.precondition.promise() === 'holds'
   }
 
   /** The values that the topic has retained, in log order. */
@@ -54,7 +59,7 @@ export class RetainedValues extends Checker {
       const write = writes.get((jsonOf(body) as { activity: { text: string } }).activity.text)
       if (write === undefined) continue
       const current = last === undefined || isGoneAt(last, timestamp) ? 0 : last.timestamp
-      if (this.world.plan.minInSync !== undefined) this.#checkCondition(write, current, logged === topic)
+      if (this.#isStrict) this.#checkCondition(write, current, logged === topic)
       if (logged === topic) values.push({ ...write, timestamp, isCleared: false })
     }
     return values

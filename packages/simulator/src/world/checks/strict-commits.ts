@@ -14,8 +14,8 @@ export class StrictCommits extends Checker implements Observer {
   readonly #lineages = new Map<ServerProcess, Lineage>()
 
   serverTurnEnded(server: ServerProcess, { lineage, commit, role }: Inspection): void {
-    const { plan, clock, servers } = this.world
-    if (plan.minInSync === undefined) return
+    const { plan, record, servers } = this.world
+    if (plan.minInSync === undefined || this.run.precondition.promise() !== 'holds') return
     this.#lineages.set(server, [...lineage])
     const end = lineageEnd(this.#committed)
     if (commonPrefix(lineage, this.#committed) < Math.min(commit, end))
@@ -29,9 +29,10 @@ export class StrictCommits extends Checker implements Observer {
       if (role === 'root' && copies < plan.minInSync)
         this.accuse('strict: enough copies', `${server.id} has committed ${commit} with ${copies}`)
     }
-    for (const member of clock.record?.members ?? []) {
-      const { disk } = servers.find(({ id }) => id === member)!.options
-      const holder = servers.findLast(({ options }) => options.disk === disk)!
+    for (const member of record?.members ?? []) {
+      const first = servers.find(({ id }) => id === member)!
+      const { disk } = first.options
+      const holder = disk === undefined ? first : servers.findLast(({ options }) => options.disk === disk)!
       if (this.#lineages.has(holder) && !this.#hasAll(holder))
         this.accuse('strict: members have every commit', `${holder.id} lacks ${lineageEnd(this.#committed)}`)
     }

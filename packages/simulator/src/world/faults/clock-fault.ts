@@ -6,7 +6,7 @@ import type { Random } from '@jwp/protocol'
 import type { Lie } from '../processes/clock-process.js'
 import type { FaultContext, FaultScene } from './fault-scene.js'
 
-export type ClockFault = ClockEnd | ClockPause | ClockLie | ClockHang
+export type ClockFault = ClockEnd | ClockPause | ClockLie | ClockHang | RecordLoss
 
 export interface ClockEnd {
   readonly kind: 'clock-crash' | 'clock-start'
@@ -30,6 +30,12 @@ export interface ClockLie {
 
 export interface ClockHang {
   readonly kind: 'clock-hang'
+  readonly atMs: number
+}
+
+/** The record of a cluster without `--strict` is deleted at its home. */
+export interface RecordLoss {
+  readonly kind: 'record-lost'
   readonly atMs: number
 }
 
@@ -84,6 +90,8 @@ export function strikeClockFault(scene: FaultScene, fault: ClockFault): void {
     }
     case 'clock-hang':
       return clock.hangConnections()
+    case 'record-lost':
+      return scene.shelf.clear()
     case 'clock-lie': {
       clock.lie(fault.lie)
       const end = (): void => clock.lie(undefined)
@@ -103,6 +111,8 @@ export function describeClockFault(fault: ClockFault): string {
       return `pause clock for ${fault.forMs}ms`
     case 'clock-hang':
       return `what leads to the clock is dead, without a word`
+    case 'record-lost':
+      return 'the record is deleted'
     case 'clock-lie':
       return `the clock gives wrong numbers (${fault.lie}) for ${fault.forMs}ms`
   }

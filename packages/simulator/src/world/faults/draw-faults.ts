@@ -50,6 +50,7 @@ const draws = {
   outages: () => [],
   phones: () => [],
   strict: () => [],
+  default: () => [],
   // Not a fault: this family gives every run high-latency links (draw-links.ts).
   far: () => [],
 } satisfies Record<string, (random: Random, context: FaultContext) => readonly Fault[]>

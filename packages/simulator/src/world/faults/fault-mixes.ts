@@ -28,8 +28,11 @@ type BasicMix =
   | 'phones'
   | 'all'
 
-/** The prefix `strict-` runs a mix in strict mode, with a clock that may also delay requests and lose answers. */
-export type FaultMix = BasicMix | `strict-${BasicMix}`
+/**
+ * A mix without a prefix runs in the available mode. `default-` runs it without a flag, and `strict-` with `--strict`.
+ * In both, the clock may also delay requests and lose answers.
+ */
+export type FaultMix = BasicMix | `default-${BasicMix}` | `strict-${BasicMix}`
 
 const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
@@ -69,10 +72,10 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   all: allFaults,
 }
 
-const strictMixes = Object.entries(basicMixes).map(([name, faults]) => [
-  `strict-${name}`,
-  [...faults, 'strict'],
-])
+const withPrefix = (prefix: string, added: readonly FaultFamily[]): [string, FaultFamily[]][] =>
+  Object.entries(basicMixes).map(([name, faults]) => [`${prefix}-${name}`, [...faults, ...added]])
+
+const strictMixes = [...withPrefix('strict', ['strict']), ...withPrefix('default', ['strict', 'default'])]
 
 export const faultMixes = { ...basicMixes, ...Object.fromEntries(strictMixes) } as Readonly<
   Record<FaultMix, readonly FaultFamily[]>

@@ -7,6 +7,7 @@ import type { ForeignEra } from '../processes/foreign-server.js'
 import type { Worker } from '../processes/groups/worker.js'
 import type { GreedyVisit } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
+import type { RecordShelf } from '../processes/record-shelf.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { Target } from './target.js'
 
@@ -16,12 +17,15 @@ export interface FaultScene {
   readonly queue: EventQueue
   readonly network: Network
   readonly clock: ClockProcess
+  readonly shelf: RecordShelf
   /** The names of the servers that `startNewcomer` has started. */
   readonly newcomers: ReadonlySet<string>
   /** Every run of every server so far. */
   readonly servers: readonly ServerProcess[]
   /** Servers that are not dead (paused ones included). */
   alive(): readonly ServerProcess[]
+  /** Whether the plan spares this server, because all members would be lost without it. */
+  isSpared(server: ServerProcess): boolean
   find(target: Target): ServerProcess | undefined
   /**
    * Restarts the dead server that `order` selects: with an empty disk if `losesDisk`, and at a new host and port if
@@ -101,8 +105,9 @@ export interface FaultContext {
   readonly disks: 'none' | 'some' | 'all'
 }
 
-/** Whether another server is alive that is neither shutting down nor about to be refused. */
+/** Whether another server is alive that is neither shutting down nor about to be refused, and may replace this one. */
 export function isAnyLeft(scene: FaultScene, without: ServerProcess): boolean {
+  if (scene.isSpared(without)) return false
   return scene
     .alive()
     .some((server) => server !== without && !server.isAskedToLeave && !scene.newcomers.has(server.host))

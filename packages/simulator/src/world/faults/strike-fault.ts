@@ -51,6 +51,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   'clock-start': [strikeClockFault, describeClockFault],
   'clock-pause': [strikeClockFault, describeClockFault],
   'clock-lie': [strikeClockFault, describeClockFault],
+  'record-lost': [strikeClockFault, describeClockFault],
   'clock-hang': [strikeClockFault, describeClockFault],
   'client-crash': [strikeClientCrash, (f) => `crash client ${f.client}`],
   partition: [

@@ -44,6 +44,7 @@ import { withServerOutage } from './with-mqtt-outages.js'
 import { withQuotas } from './with-quotas.js'
 import { withOccupants } from './with-occupants.js'
 import { withStoragePauses } from './with-storage-pauses.js'
+import { withDefaultMode } from './with-default-mode.js'
 import { withStrict } from './with-strict.js'
 import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
@@ -66,6 +67,10 @@ const ackLevels: readonly AckLevel[] = ['held', 'logged', 'everywhere']
 const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
+  if (families.includes('default')) {
+    const strict = families.filter((family) => family !== 'default')
+    return withDefaultMode(drawPlan(seed, strict), disksOf(seed, strict))
+  }
   if (families.includes('outages'))
     return withStoragePauses(
       withHostFailures(withClockReplicas(drawOutages(seed, families.includes('strict')))),
@@ -73,6 +78,15 @@ export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldP
   if (families.includes('phones')) return drawPhones(seed, families.includes('strict'))
   const plan = withWatcher(drawInAnyMode(seed, families))
   return families.includes('strict') ? withClockReplicas(withStrict(plan)) : plan
+}
+
+/** Which servers have disks without `--strict`. In outages, disks matter only if they hang. */
+function disksOf(seed: number, families: readonly FaultFamily[]): boolean[] {
+  if (families.includes('phones')) return []
+  if (!families.includes('outages'))
+    return drawInAnyMode(seed, families).servers.map(({ disk }) => disk === true)
+  const { servers, faults } = drawPlan(seed, families)
+  return servers.map(() => faults.some(({ kind }) => kind === 'disk-hang'))
 }
 
 function withWatcher(plan: WorldPlan): WorldPlan {

@@ -3,6 +3,7 @@
  * minimised.
  */
 import type { AckLevel, Verdict } from '@jwp/protocol'
+import type { RecordHome } from '@jwp/protocol/internal'
 import type { Limits, Timing } from '@jwp/server/core'
 import type { Fault } from '../faults/fault.js'
 import type { NetworkShape } from '../network/network.js'
@@ -13,6 +14,8 @@ import type { PhonePlan } from './phone-plan.js'
 import type { WorkerPlan } from './worker-plan.js'
 
 export interface ServerPlan {
+  /** `no-flag`: the server is not told the cluster's mode, and must adopt it. Default: it is told. */
+  readonly mode?: 'no-flag'
   readonly name: string
   /** The name of the configured parent, or undefined for a server that founds the tree. */
   readonly remote: string | undefined
@@ -178,8 +181,12 @@ export interface WorldPlan {
   readonly servers: readonly ServerPlan[]
   /** `--peers` of all servers, which then have no configured parent. Default: none. */
   readonly peers?: readonly string[]
-  /** `--min-in-sync`. If set, all servers run in strict mode and need disks. */
+  /** If set, the cluster is strict. Without `recordHome`, it is `--min-in-sync`, and all servers need disks. */
   readonly minInSync?: number
+  /** The servers have no flag for their mode, and so `minInSync` is 1. `file`: they are on one machine. */
+  readonly recordHome?: RecordHome
+  /** Crashes and shutdowns spare a member without which all would be lost. Default false. */
+  readonly sparesLastMember?: boolean
   /**
    * During the fault phase, the clock server delays some reads and writes of a strict cluster's term and membership,
    * and loses some answers. Default false.

@@ -35,8 +35,8 @@ export class ClockLink {
     this.#send(clock, { type: 'TIME', nonce, count, atLeast }, anew === true)
   }
 
-  askRecord({ clock, nonce, write, anew }: ServerEffectOf<'ask-record'>): void {
-    this.#send(clock, { type: 'RECORD', nonce, write }, anew)
+  askRecord(clock: ClockAddress, { nonce, cluster, write, anew }: ServerEffectOf<'ask-record'>): void {
+    this.#send(clock, { type: 'RECORD', nonce, ...(cluster !== undefined && { cluster }), write }, anew)
   }
 
   #send(clock: ClockAddress, request: ClockRequest, anew: boolean): void {

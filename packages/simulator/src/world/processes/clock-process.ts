@@ -8,6 +8,7 @@ import { appliesTo, type ClusterRecord, type RecordRequest } from '@jwp/protocol
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Listener } from '../network/network.js'
 import type { WorldParts } from '../world-parts.js'
+import type { RecordShelf } from './record-shelf.js'
 
 /**
  * Kinds of wrong grant. `twice` repeats the previous grant, `past` is a minute old, and `now-and-then` does either in
@@ -36,7 +37,7 @@ export class ClockProcess implements Listener {
   #before: Timestamp = 0
   /** The upper bound on issued timestamps, as stored on the simulated disk. */
   #ceiling: Timestamp = 0
-  /** A strict cluster's term, root and in-sync servers, as stored on the simulated disk. */
+  /** With `--strict`: the cluster's term, root and in-sync servers, as stored on the simulated disk. */
   record: ClusterRecord | undefined
   /**
    * Whether the clock delays some requests for the strict-mode cluster record beyond their timeout, and loses some
@@ -44,7 +45,10 @@ export class ClockProcess implements Listener {
    */
   isErratic = false
 
-  constructor(parts: WorldParts) {
+  constructor(
+    parts: WorldParts,
+    private readonly shelf: RecordShelf,
+  ) {
     this.#parts = parts
     parts.network.listen(`${this.host}:${this.port}`, this)
   }
@@ -126,16 +130,21 @@ export class ClockProcess implements Listener {
     }
     const { queue, random, platform } = this.#parts
     const core = this.#core
-    const { nonce, write } = request
+    const { nonce, cluster, write } = request
     const isLate = this.isErratic && random.chance(0.2)
     const isLost = this.isErratic && random.chance(0.2)
     queue.after(isLate ? random.between(0, 2_500) : random.between(...diskMs), () => {
       // A write that a crash interrupts may have reached the disk, or etcd.
       if (core !== this.#core && random.chance(0.5)) return
-      if (write !== undefined && appliesTo(this.record, write, (text) => platform.sha256Hex(text)))
+      if (
+        cluster === undefined &&
+        write !== undefined &&
+        appliesTo(this.record, write, (text) => platform.sha256Hex(text))
+      )
         this.record = write.record
+      const record = cluster === undefined ? this.record : this.shelf.serve(cluster, write)
       if (core === this.#core && !isLost && [...this.#connections.values()].includes(connection))
-        connection.send('acceptor', { type: 'RECORD_RESULT', nonce, record: this.record })
+        connection.send('acceptor', { type: 'RECORD_RESULT', nonce, record })
     })
   }
 

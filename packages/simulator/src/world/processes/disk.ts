@@ -223,7 +223,7 @@ class Content {
     this.#isUsed = true
     this.#applyToLog(change)
     this.#commit = change.commit ?? this.#commit
-    this.#strict = change.strict ?? this.#strict
+    if (change.strict !== undefined) this.#strict = change.strict ?? undefined
     this.#highestEpochNumber = change.highestEpochNumber ?? this.#highestEpochNumber
     for (const range of change.unqueued ?? []) this.#queue.take(...range)
     for (const run of change.queued ?? []) this.#queue.add(run)

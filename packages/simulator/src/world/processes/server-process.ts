@@ -34,6 +34,7 @@ import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
 import type { ConnectionKind, Listener } from '../network/network.js'
 import type { Disk } from './disk.js'
 import { lineOf, sharedPackets } from './mqtt/wire.js'
+import type { RecordShelf } from './record-shelf.js'
 import { ServerClients } from './server-clients.js'
 import { ServerLinks } from './server-links.js'
 import { verifierOf } from './password-hash.js'
@@ -68,6 +69,8 @@ export interface ServerProcessOptions {
   /** The highest feature level that the server supports. */
   readonly newestLevel?: number | undefined
   readonly strict?: ServerOptions['strict']
+  /** Needed if the record's home is a file. */
+  readonly shelf?: RecordShelf
   /** The server uses external authentication, and accepts the tokens of `TokenIssuer`. */
   readonly outsideAccounts?: boolean | undefined
 }
@@ -439,7 +442,7 @@ export class ServerProcess implements Listener {
       case 'ask-clock':
         return this.#clock.ask(effect)
       case 'ask-record':
-        return this.#recordLinkTo(effect.clock.host).askRecord(effect)
+        return this.#askRecord(effect)
       case 'hash-secret':
       case 'check-secret':
         return this.#hash(effect)
@@ -512,6 +515,12 @@ export class ServerProcess implements Listener {
     queue.after(random.between(0, 30), () =>
       this.receive({ type: 'accounts-answered', job, answer: verifyToken(question.token!, queue.nowMs) }),
     )
+  }
+
+  #askRecord(effect: ServerEffectOf<'ask-record'>): void {
+    const { clock, nonce } = effect
+    if (clock !== undefined) return this.#recordLinkTo(clock.host).askRecord(clock, effect)
+    this.options.shelf!.askFile(effect, (shown) => this.receive({ type: 'record-answered', nonce, ...shown }))
   }
 
   #recordLinkTo(clock: string): ClockLink {

@@ -5,7 +5,7 @@
 import type { Mutant } from './mutant.js'
 
 const everyHeirTakesOver = {
-  file: 'server/dist/core/replication/election/default-election.js',
+  file: 'server/dist/core/replication/election/available-election.js',
   from: 'isBetterPosition(answer.position, own)',
   to: '!wasHeir && isBetterPosition(answer.position, own)',
   breaks: 'I3 one order',
@@ -55,7 +55,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'after a brief outage, a server becomes root without waiting for the other servers to return',
-    file: 'server/dist/core/replication/election/default-election.js',
+    file: 'server/dist/core/replication/election/available-election.js',
     from: 'if (ageMs > waitMs)',
     to: 'if (allGone && freshAloneMs === 0 || ageMs > waitMs)',
     breaks: 'I3 one order',
@@ -63,7 +63,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   {
     title:
       'a server that restarts from its disk beyond a brief partition becomes root at once, and wins the merge',
-    file: 'server/dist/core/replication/election/default-election.js',
+    file: 'server/dist/core/replication/election/available-election.js',
     from: 'if (ageMs > waitMs)',
     to: "if (freshAloneMs === 0) return { is: 'take-over', allGone: true }; if (ageMs > waitMs)",
     breaks: 'I3 what all servers have applied keeps its place',
@@ -78,7 +78,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'an empty server founds a cluster without waiting for its parent',
-    file: 'server/dist/core/replication/election/default-election.js',
+    file: 'server/dist/core/replication/election/available-election.js',
     from: ' + freshAloneMs;',
     to: ';',
     breaks: 'I3 one order',

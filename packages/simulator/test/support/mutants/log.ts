@@ -18,7 +18,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     title: 'the root commits without its in-sync children',
-    file: 'server/dist/core/replication/commit/default-rule.js',
+    file: 'server/dist/core/replication/commit/child-rule.js',
     from: 'Math.min(inSync.acknowledgedByAll() ?? (hasOnlyDisk ? stored : 0), stored)',
     to: 'inSync.acknowledgedByAll() !== undefined || hasOnlyDisk ? stored : 0',
     in: 'processes',

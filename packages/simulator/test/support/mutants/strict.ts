@@ -14,15 +14,15 @@ export const strictMutants: readonly Mutant[] = [
   {
     title: 'a root commits with fewer members than --min-in-sync',
     file: `${folder}/strict/member-set.js`,
-    from: 'if (this.#record.members.length < minInSync)',
+    from: 'if (this.#record.members.length < clusterMode.minInSync)',
     to: 'if (false)',
     in: 'strict-processes',
   },
   {
     title: 'a root commits without an in-sync member before the clock has recorded its removal',
     file: `${folder}/strict/member-set.js`,
-    from: '[...this.#record.members, ...(this.#pending?.members ?? [])]',
-    to: '(this.#pending ?? this.#record).members',
+    from: '[...record.members, ...(pending?.members ?? [])]',
+    to: '(pending ?? record).members',
     in: 'strict-processes',
   },
   {
@@ -35,8 +35,8 @@ export const strictMutants: readonly Mutant[] = [
   {
     title: 'a root commits without a new in-sync member until the clock has confirmed its addition',
     file: `${folder}/strict/member-set.js`,
-    from: '[...this.#record.members, ...(this.#pending?.members ?? [])]',
-    to: 'this.#record.members',
+    from: '[...record.members, ...(pending?.members ?? [])]',
+    to: 'record.members',
     in: 'strict-processes',
   },
   {
@@ -50,9 +50,31 @@ export const strictMutants: readonly Mutant[] = [
   {
     title: 'a server accepts a root whose term is lower than its own',
     file: `${folder}/strict/strict-mode.js`,
-    from: 'return { member, cluster, term: state.term };',
-    to: 'return { member, cluster, term: 0 };',
+    from: 'isUndecided ? 0 : state.term',
+    to: '0',
     in: 'its plan',
+  },
+  {
+    title: 'without --strict, a root commits alone although the record lists other members',
+    file: `${folder}/strict/member-set.js`,
+    from: 'for (const member of this.awaited)',
+    to: 'for (const member of clusterMode.home === undefined ? this.awaited : [])',
+    in: 'default-people',
+  },
+  {
+    title: 'a server promotes itself although a member is still running',
+    file: `${folder}/strict/recovery.js`,
+    from: 'arbiter.shown?.haveMembersEnded === true',
+    to: '!arbiter.record?.members.includes(arbiter.state.member)',
+    in: 'default-people',
+  },
+  {
+    title: 'a member that cannot commit disconnects its clients',
+    file: `${folder}/strict/availability.js`,
+    from: ' && reachCheck.mayOthersCommit',
+    to: '',
+    in: 'default-outages',
+    breaks: 'a member keeps its clients',
   },
   {
     title: 'compare-and-set ignores writes that are in the log but not yet applied',

@@ -25,7 +25,7 @@ export const treeMutants: readonly Mutant[] = [
   },
   {
     title: 'an orphan takes over although another has a better log position',
-    file: 'server/dist/core/replication/election/default-election.js',
+    file: 'server/dist/core/replication/election/available-election.js',
     from: 'isBetterPosition(answer.position, own)',
     to: 'false',
     in: 'processes',

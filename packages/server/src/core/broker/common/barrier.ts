@@ -8,7 +8,7 @@ import type { Shared } from '../../base/shared.js'
 import type { ReplicationServices } from '../../replication/services.js'
 
 type BarrierNeeds = Pick<Shared, 'options' | 'time'> &
-  Pick<ReplicationServices, 'children' | 'commit' | 'liveness' | 'log' | 'ownEntries' | 'role'>
+  Pick<ReplicationServices, 'children' | 'commit' | 'liveness' | 'log' | 'mode' | 'ownEntries' | 'role'>
 /** The number of waiting requests at which abandoned ones are first removed. */
 const pruneEvery = 1_024
 /** How long `catchUp` waits. A server that cannot commit an entry in this time is probably cut off. */
@@ -67,21 +67,27 @@ export class Barrier {
     return !isCutOff
   }
 
-  /** Whether this server may have missed changes, such as a ban, during a long stall of its process. */
+  /** When the last long stall of this process ended, or when it last lost its committing root, whichever is later. */
+  get lastStallMs(): number {
+    const { liveness, mode } = this.needs
+    return Math.max(liveness.longStallEndedMs, mode.strict?.availability.pausedMs ?? -Infinity)
+  }
+
+  /** Whether this server may have missed changes, such as a ban, in that stall. */
   get isBehindAfterStall(): boolean {
-    return this.needs.liveness.longStallEndedMs > this.#recoveredStallMs
+    return this.lastStallMs > this.#recoveredStallMs
   }
 
   /** Makes `isBehindAfterStall` false once an entry has been applied. Call it for as long as input waits for that. */
   catchUpAfterStall(): void {
     if (!this.isBehindAfterStall) return
-    const { liveness, options, time } = this.needs
-    const stallMs = liveness.longStallEndedMs
+    const { options, time } = this.needs
+    const stallMs = this.lastStallMs
     const last = this.#lastRecovery
     if (last.stallMs === stallMs && time.nowMs < last.askedMs + options.timing.decideWithinMs) return
     this.#lastRecovery = { stallMs, askedMs: time.nowMs }
     this.ask({
-      isAlive: () => liveness.longStallEndedMs === stallMs,
+      isAlive: () => this.lastStallMs === stallMs,
       passed: () => void (this.#recoveredStallMs = stallMs),
     })
   }
@@ -108,10 +114,11 @@ export class Barrier {
     return first && first.begunMs + catchUpWithinMs
   }
 
-  /** Whether this is a single server that has applied its whole log. In strict mode, it may have been replaced. */
+  /** Whether this is a single server that has applied its whole log. One with a record may have been replaced. */
   #knowsAll(): boolean {
-    const { children, commit, log, options, role } = this.needs
-    return role.isRoot && children.count === 0 && commit.applied === log.last && options.strict === undefined
+    const { children, commit, log, mode, role } = this.needs
+    const hasRecord = mode.strict?.clusterMode.isUndecided === false
+    return role.isRoot && children.count === 0 && commit.applied === log.last && !hasRecord
   }
 
   /** Whether an entry is pending. One that has timed out does not count, so that a lost entry cannot block later ones. */

@@ -190,3 +190,7 @@ export interface ClientState {
   /** The client has half-closed the connection. */
   hasEnded: boolean
 }
+
+/** A plain client cannot resend its messages elsewhere, or resume there. */
+export const isPlain = ({ protocol = 'json' }: ClientState, features: ClientFeatures): boolean =>
+  protocol === 'json' && !features.numbersMessages && !features.confirmsDelivery

@@ -11,9 +11,8 @@ import type { PersistentSessions } from './persistent-sessions.js'
 import type { Superseded } from './superseded-connections.js'
 
 export interface LateMessagesNeeds
-  extends Pick<Shared, 'outbox' | 'platform'>, Pick<ReplicationServices, 'commit' | 'log'> {
+  extends Pick<Shared, 'outbox' | 'platform'>, Pick<ReplicationServices, 'commit' | 'log' | 'mode'> {
   readonly persistent: Pick<PersistentSessions, 'superseded'>
-  readonly strict?: { readonly promotedTerm: number | undefined } | undefined
 }
 
 const nothing = new Uint8Array(0)
@@ -50,7 +49,7 @@ export class LateMessages {
 
   #isLate(connection: Superseded): boolean {
     // A server that has been away since before a promotion may hold the only copy of acknowledged messages.
-    if (connection.term < (this.needs.strict?.promotedTerm ?? Infinity)) return false
+    if (connection.term < (this.needs.mode.strict?.promotedTerm ?? Infinity)) return false
     if (!connection.isOvertaken) this.#scanUnapplied()
     return connection.isOvertaken
   }

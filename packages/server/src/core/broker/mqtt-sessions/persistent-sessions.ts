@@ -74,8 +74,7 @@ export class PersistentSessions extends SessionRows {
   readonly voids = new Voids()
   readonly unannounced = new UnannouncedSessions()
   readonly interruptedResends = new InterruptedResends()
-  /** Only in strict mode. */
-  readonly superseded: SupersededConnections | undefined
+  readonly #superseded: SupersededConnections | undefined
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   #lastRow: SubscriptionRow | undefined
@@ -94,7 +93,12 @@ export class PersistentSessions extends SessionRows {
 
   constructor(private readonly needs: PersistentSessionsNeeds) {
     super()
-    this.superseded = needs.options.strict && new SupersededConnections(needs.platform)
+    this.#superseded = needs.options.strict && new SupersededConnections(needs.platform)
+  }
+
+  /** Only in strict mode. */
+  get superseded(): SupersededConnections | undefined {
+    return this.needs.options.strict && this.#superseded
   }
 
   /** The servers that hold sessions and have not been declared gone. */

@@ -17,7 +17,7 @@ import type { Copier } from '../history/copying/copier.js'
 import type { Loads } from './loads.js'
 
 export type DrainingNeeds = Pick<Shared, 'time'> &
-  Pick<ReplicationServices, 'childHandover' | 'children' | 'diskWatch' | 'membership' | 'role' | 'strict'> &
+  Pick<ReplicationServices, 'childHandover' | 'children' | 'diskWatch' | 'membership' | 'role' | 'mode'> &
   RedirectingNeeds & {
     readonly outbox: Pick<ClientOutput, 'adapter' | 'push' | 'report'>
     readonly sessions: Pick<Sessions, 'all' | 'close' | 'count'>
@@ -81,7 +81,8 @@ export class Draining {
    * @param request the shell's request id, repeated in the answer
    */
   set(request: number, isOn: boolean): void {
-    const { strict, role } = this.needs
+    const { role } = this.needs
+    const { strict } = this.needs.mode
     const undos = isOn ? this.#undos : ++this.#undos
     if (!isOn || strict === undefined || this.#whyNot() !== undefined) return this.#set(request, isOn)
     // A server without a parent cannot ask the root whether it may drain. It starts draining, and is checked once it
@@ -169,7 +170,8 @@ export class Draining {
 
   /** Strict mode: why this draining server must not be stopped, even if it is empty. */
   get whyNeeded(): string | undefined {
-    const { strict, role } = this.needs
+    const { role } = this.needs
+    const { strict } = this.needs.mode
     if (strict === undefined || !role.isDrainRequested) return undefined
     return this.#check === undefined ? unchecked : this.#check.whyNeeded
   }
@@ -179,7 +181,8 @@ export class Draining {
    * handing over its children changes the tree.
    */
   #checkIfDue(): void {
-    const { strict, role, children, time } = this.needs
+    const { role, children, time } = this.needs
+    const { strict } = this.needs.mode
     if (strict === undefined) return
     if (!role.isDrainRequested || role.parentLink === undefined || children.count > 0) this.#check = undefined
     else if (this.#check === undefined || time.nowMs >= (this.#check.nextMs ?? Infinity)) {
@@ -203,7 +206,8 @@ export class Draining {
   }
 
   #whyNot(): string | undefined {
-    const { role, children, strict, loads } = this.needs
+    const { role, children, loads } = this.needs
+    const { strict } = this.needs.mode
     if (role.isLeaving) return 'this server is already shutting down'
     if (role.isRoot && children.count === 0)
       return 'cannot drain the only server of a cluster: start another one first'

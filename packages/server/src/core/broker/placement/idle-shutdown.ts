@@ -12,7 +12,7 @@ import { earliest } from '../../base/earliest.js'
 export interface IdleShutdownNeeds
   extends
     Pick<Shared, 'options' | 'outbox' | 'random' | 'time'>,
-    Pick<ReplicationServices, 'children' | 'leaving' | 'log' | 'role' | 'strict'> {
+    Pick<ReplicationServices, 'children' | 'leaving' | 'log' | 'role' | 'mode'> {
   readonly capacity: Pick<Capacity, 'count' | 'waitingCount'>
   readonly loads: Pick<Loads, 'known' | 'totals'>
   readonly provisioning: Pick<Provisioning, 'isStarting'>
@@ -100,7 +100,7 @@ export class IdleShutdown {
     if (role.isOrphan) return true
     // The last server has the only copy of the data, so only an operator stops it.
     if (role.isRoot && children.count === 0) return this.#isKeptAsLast()
-    const strict = this.needs.strict?.status
+    const strict = this.needs.mode.strict?.status
     if (strict && (strict.trouble !== undefined || this.needs.loads.totals.servers <= strict.minInSync))
       return true
     return provisioning.isStarting || capacity.waitingCount > 0 || capacity.count > this.#capacityElsewhere()

@@ -282,7 +282,7 @@ export class Publishing {
   /** @throws RefusedMessage */
   #conditional(client: ClientState, message: StoredMessage, replaces: number): StoredMessage {
     const { options, codec } = this.needs
-    // Compare-and-set needs strict mode: in the default mode, it could succeed on both sides of a partition.
+    // Compare-and-set needs strict mode: in the available mode, it could succeed on both sides of a partition.
     if (options.strict === undefined) throw notPublished('ifLast needs a cluster in strict mode', 'malformed')
     if (message.retain === undefined || !isNumbering(client) || !client.features.wantsPositions)
       throw notPublished('ifLast needs retain, and the features ack and places', 'malformed')

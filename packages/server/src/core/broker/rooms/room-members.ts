@@ -55,7 +55,7 @@ interface Member {
 }
 
 export type RoomMembersNeeds = Pick<Shared, 'self' | 'turnBudget' | 'turnChanges'> &
-  Pick<ReplicationServices, 'commit' | 'ownEntries' | 'role' | 'strict'> &
+  Pick<ReplicationServices, 'commit' | 'ownEntries' | 'role' | 'mode'> &
   GracePeriodsNeeds &
   StaleChangesNeeds & {
     readonly codec: Pick<MessageCodec, 'build' | 'replacing'>
@@ -124,7 +124,8 @@ export class RoomMembers implements SessionListener, TreeListener {
   clientLeft(client: ClientState, { isMoving = false, isDismissed = false }: Departure): void {
     if (isDismissed) return this.leaveAll(client)
     const { id } = client
-    const { role, strict } = this.needs
+    const { role } = this.needs
+    const { strict } = this.needs.mode
     isMoving ||= role.isOrphan || strict?.availability.service === 'off'
     for (const topic of this.#topicsOf.get(id) ?? []) {
       Object.assign(this.#members.get(topic)!, { client: undefined, isMoving, mayClearOthers: false })

@@ -5,13 +5,13 @@ import type { ReplicationServices } from '../../replication/services.js'
 import type { Barrier } from '../common/barrier.js'
 import type { Command, CommandOf } from '../common/commands.js'
 import type { CatchingUp } from '../logins/catching-up.js'
-import type { ClientState } from '../common/client-state.js'
+import { isPlain, type ClientState } from '../common/client-state.js'
 import type { Loads } from '../placement/loads.js'
 import type { Decision, Decisions } from '../sessions/decisions.js'
 import type { Sessions } from '../sessions/sessions.js'
 
 export interface LoginGateNeeds
-  extends Pick<Shared, 'options' | 'time'>, Pick<ReplicationServices, 'quarantine' | 'role' | 'strict'> {
+  extends Pick<Shared, 'options' | 'time'>, Pick<ReplicationServices, 'quarantine' | 'role' | 'mode'> {
   readonly barrier: Pick<Barrier, 'catchUpAfterStall' | 'isBehindAfterStall'>
   readonly decisions: Pick<Decisions, 'begin' | 'end' | 'nextLines'>
   readonly loads: Pick<Loads, 'hasCaughtUp'>
@@ -40,9 +40,9 @@ export class LoginGate {
     return !quarantine.isOn && (!quarantine.hasStartedEmpty || loads.hasCaughtUp())
   }
 
-  /** Strict mode: messages wait after a long stall of this process, during which their user may have been banned. */
+  /** Strict mode: messages wait after a stall of this process or its commits, during which their user may have been banned. */
   get holdsMessages(): boolean {
-    return this.needs.strict !== undefined && this.needs.barrier.isBehindAfterStall
+    return this.needs.mode.strict !== undefined && this.needs.barrier.isBehindAfterStall
   }
 
   /** @param run must check `holdsMessages` again */
@@ -71,12 +71,26 @@ export class LoginGate {
 
   /** Strict mode: without a committing root, this server may have missed a ban. */
   get #isStalled(): boolean {
-    return (this.needs.strict?.availability.service ?? 'on') !== 'on'
+    return (this.needs.mode.strict?.availability.service ?? 'on') !== 'on'
   }
 
-  wait(client: ClientState, request: 'login' | 'registration', run: () => void): void {
+  /** Without `--strict`, a login waits for a committing root, unless its client is better off at another server. */
+  #waitsForRoot(client: ClientState, command: Command): boolean {
+    const { options, mode, role } = this.needs
+    const { strict } = mode
+    if (strict?.clusterMode.home === undefined || !this.#isStalled) return false
+    // An orphan may wait for its configured peers indefinitely.
+    if (options.peers !== undefined && strict.clusterMode.isUndecided && role.isOrphan) return false
+    const features = command.type === 'login' ? command.request.features : client.features
+    return strict.availability.service === 'paused' || isPlain(client, features)
+  }
+
+  wait(client: ClientState, command: Command, run: () => void): void {
+    const request = command.type === 'register' ? 'registration' : 'login'
     const { time, options, role, catchingUp, decisions, sessions } = this.needs
     const refuse = (why: string): void => sessions.refuse(client, request, unavailable(`${why}, try again`))
+    if (this.#waitsForRoot(client, command))
+      return catchingUp.hold(client, () => !this.#waitsForRoot(client, command), run)
     if (this.#isStalled) {
       // Clients of release 1e06946f recognise the text "no committing root".
       const stalled = unavailable('this server has no committing root, try again')

@@ -2,7 +2,8 @@
  * After a long stall of this process, its sockets hold packets from clients that may have given up and reconnected to
  * another server. An abandoned CONNECT would take over the live connection, and a message that was resent long ago
  * would replace newer retained values. Such input is therefore held until a closed socket would have been noticed, and
- * until this server has applied the takeovers, bans and ACL changes that it missed.
+ * until this server has applied the takeovers, bans and ACL changes that it missed. A strict server also holds messages
+ * while it has no committing root.
  */
 import type { Departure } from '../../broker/common/session-listener.js'
 import { bytesOf } from './connection-memory.js'
@@ -20,8 +21,8 @@ const staleForMs = 2_000
 /** Input is held at least this long: enough to notice that the client has already closed its socket. */
 const minHoldMs = 100
 /**
- * The longest time that input is held in the default mode. Strict mode needs no limit, since a server that finds no root
- * disconnects its clients.
+ * The longest time that input is held in the available mode. Strict mode needs no limit, since a server disconnects its
+ * clients if another may be able to serve them.
  */
 const maxHoldMs = 5_000
 /**
@@ -153,10 +154,10 @@ export class StaleInput {
 
   #holdIfStale(connection: Connection, packets: readonly ClientPacket[]): Held | undefined {
     const { barrier, liveness, time } = this.needs
-    const { longStallEndedMs: endedMs } = liveness
-    if (time.nowMs >= endedMs + staleForMs && !this.#isStrictAndBehind) return undefined
+    if (time.nowMs >= liveness.longStallEndedMs + staleForMs && !this.#isStrictAndBehind) return undefined
     const risky = connection.session === undefined ? 'connect' : 'publish'
     if (!packets.some(({ type }) => type === risky)) return undefined
+    const endedMs = barrier.lastStallMs
     if (endedMs !== this.#stall.endedMs) this.#stall = { endedMs, released: new WeakSet<Connection>() }
     barrier.catchUpAfterStall()
     if (this.#stall.released.has(connection)) return undefined

@@ -1,6 +1,6 @@
 /**
  * The commit index: how far the log is safe to deliver. The root commits what all in-sync children have acknowledged,
- * subject to its mode's rule: `strict/member-set.ts` or `default-rule.ts`. Other servers receive the index with the log.
+ * subject to its mode's rule: `strict/member-set.ts` or `child-rule.ts`. Other servers receive the index with the log.
  */
 import type { LinkId, LogIndex } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'

@@ -6,7 +6,7 @@
  * becomes root once it can account for all servers or the grace period ends; that takes two consecutive polls with the
  * same result. Meanwhile it queues messages and applies nothing.
  *
- * Who may become root is decided by `strict/takeover.ts`, or in the default mode by `default-election.ts`.
+ * Who may become root is decided by `strict/takeover.ts`, or in the available mode by `available-election.ts`.
  */
 import type { Address, ForeignMessage, LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
@@ -21,7 +21,7 @@ import type { Forks } from '../pipeline/forks.js'
 import type { Deadpool } from '../tree/deadpool.js'
 import type { RoleKeeper } from '../tree/role.js'
 import { isNotReady, type ConfiguredParent } from './configured-parent.js'
-import { judgePoll } from './default-election.js'
+import { judgePoll } from './available-election.js'
 import type { Founding } from './founding.js'
 import { JoinAttempts, type JoinAttemptsNeeds } from './join-attempts.js'
 import type { ParentChoice } from './parent-choice.js'
@@ -206,6 +206,8 @@ export class ParentSearch implements LinkOwner {
     const { configuredParent } = this.needs
     const address = this.#addressAt(link)
     configuredParent.spoke(address)
+    if (message.info !== undefined && address !== undefined)
+      configuredParent.reportUnreachable(address, message.info)
     if (message.why === 'restored') return this.#cannotJoin(link, restoredRefusal, 'restored')
     if (message.why === 'taken' && configuredParent.stopIfNameStaysTaken(address, search.sinceMs)) return
     const attempt = search.attempts.current
@@ -217,10 +219,20 @@ export class ParentSearch implements LinkOwner {
   #denied(link: LinkId, info: string): void {
     const address = this.#addressAt(link)
     if (this.#search === undefined || address === undefined) return
-    const { deadpool, configuredParent } = this.needs
+    const { deadpool, configuredParent, strict } = this.needs
+    const code = denialCode(info)
+    if (code === 'mode' && strict?.deniedForMode() === true) return this.#beginAgain()
     deadpool.refused(address)
     const why = `${endpointKey(address)} refused this server: ${info}`
-    if (!configuredParent.stopIf(address, why, denialCode(info))) this.#useless(this.#search, link, info)
+    if (!configuredParent.stopIf(address, why, code)) this.#useless(this.#search, link, info)
+  }
+
+  /** The answers so far were to requests in another mode. */
+  #beginAgain(): void {
+    const { polling, attempts } = this.#search!
+    polling.close()
+    if (attempts.current !== undefined) this.needs.links.close(attempts.current.link)
+    this.begin({ left: undefined })
   }
 
   #useless(search: Search, link: LinkId, why: string): void {

@@ -7,7 +7,7 @@ import { sameEndpoint, type Address, type Position } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
 import { endpointKey } from '../links/endpoint-key.js'
 import type { Log } from '../log/log.js'
-import type { Verdict } from './default-election.js'
+import type { Verdict } from './available-election.js'
 import { fingerprintOf, type Candidate, type PollAnswer } from './poll.js'
 import { isBetterPosition } from './position.js'
 
@@ -70,6 +70,6 @@ export class Peers {
 
 function faultOf(answer: PollAnswer | undefined): string {
   if (answer?.is === 'useless') return answer.why
-  if (answer?.is === 'busy') return 'busy'
+  if (answer?.is === 'busy') return answer.info ?? 'busy'
   return answer?.is === 'gone' ? 'connection refused' : 'unreachable'
 }

@@ -19,7 +19,7 @@ export type PollAnswer =
   /** The server is attached to a root and would accept us. */
   | { readonly is: 'rooted' }
   | { readonly is: 'orphan'; readonly position: Position }
-  | { readonly is: 'busy' }
+  | { readonly is: 'busy'; readonly info?: string | undefined }
   /** The server answered but cannot be our parent: for example, it is our descendant or rejected our secret. */
   | { readonly is: 'useless'; readonly why: string }
 
@@ -118,7 +118,7 @@ export function answerOf(message: ServerMessageOf<'REFUSE'>): PollAnswer {
         ? { is: 'useless', why: 'orphan' }
         : { is: 'orphan', position: message.position }
     case 'busy':
-      return { is: 'busy' }
+      return { is: 'busy', info: message.info }
     case 'cycle':
     case 'senior':
     case 'full':

@@ -24,7 +24,7 @@ export interface StopEffect {
 const denials: readonly (readonly [RegExp, StopCode])[] = [
   [/no protocol version in common/, 'version'],
   [/a log at level \d+ cannot go to/, 'outdated'],
-  [/runs with --strict and|different strict clusters/, 'mode'],
+  [/the mode must match on all servers|different strict clusters/, 'mode'],
   [/TLS|certificate/, 'tls'],
   [/secret/, 'secret'],
 ]

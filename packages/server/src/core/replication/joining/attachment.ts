@@ -34,7 +34,7 @@ export interface AttachmentNeeds extends Pick<Shared, 'options' | 'self' | 'time
   readonly terms: Pick<Terms, 'saw'>
   readonly clocks: Pick<ClockChoice, 'learn'>
   readonly treeListeners: Pick<TreeListeners, 'parentFound' | 'parentLost'>
-  readonly strict?: Pick<StrictJoining, 'join' | 'learned' | 'wouldLoseCommitted'> | undefined
+  readonly strict?: Pick<StrictJoining, 'clusterMode' | 'join' | 'learned' | 'wouldLoseCommitted'> | undefined
   readonly topology: Pick<Topology, 'announce'>
   readonly joinRequests: Pick<JoinRequests, 'orphaned'>
 }
@@ -64,6 +64,8 @@ export class Attachment {
       this.needs.forks.mergeFailed(link)
       return
     }
+    const whyUnfit = strict?.clusterMode.whyCannotAdopt(answer.strict!)
+    if (whyUnfit !== undefined) return outbox.push({ type: 'stop', exitCode: 4, info: whyUnfit })
     // Find the common prefix with the root's log, not the parent's, since the parent may merely lag.
     const common = log.commonWith(answer.rootLineage)
     if (strict?.wouldLoseCommitted(answer, common) === true) {

@@ -78,7 +78,7 @@ export interface JoinRequestsNeeds extends Pick<Shared, 'options' | 'outbox' | '
   readonly terms: Pick<Terms, 'highest' | 'saw'>
   readonly clocks: Pick<ClockChoice, 'known'>
   readonly treeListeners: Pick<TreeListeners, 'childJoined'>
-  readonly strict?: Pick<StrictJoining, 'join' | 'sawTerm' | 'standing'> | undefined
+  readonly strict?: Pick<StrictJoining, 'join' | 'met' | 'sawTerm' | 'standing' | 'whyNotAdmit'> | undefined
   readonly position: Pick<OwnPosition, 'now'>
   readonly topology: Pick<Topology, 'pathBelow' | 'heirs'>
   readonly otherClusters: Pick<ForeignServers, 'note'>
@@ -92,8 +92,12 @@ export class JoinRequests {
   constructor(private readonly needs: JoinRequestsNeeds) {}
 
   asked(link: LinkId, message: Authenticate): void {
+    const apart = this.needs.strict?.met(addressOf(message), {
+      ...message,
+      hasLog: message.lineage.length > 0,
+    })
     const { self, strict, role, deadpool } = this.needs
-    const mismatch = modeMismatch(self.address.name, strict?.join, message.name, message.strict)
+    const mismatch = apart ?? modeMismatch(self.address.name, strict?.join, message.name, message.strict)
     if (mismatch !== undefined) return this.#deny(link, message, mismatch)
     strict?.sawTerm(message.strict!.term)
     // In strict mode, this server may become root only if it can reach enough others. Add the requester to the servers
@@ -176,11 +180,14 @@ export class JoinRequests {
 
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
-    const { forks, host, log } = this.needs
+    const { forks, host, log, strict } = this.needs
+    const apart = forks.whyApart(requester)
+    if (apart !== undefined) return { ok: false, refusal: { why: 'busy' }, apart }
     const why = host.settings.hasUnloggedRestriction ? 'busy' : forks.whyRefuse(requester, address)
-    return why === undefined
-      ? { ok: true, rootLineage: log.lineage, hasRules: forks.hasRules() }
-      : refuse(why)
+    if (why !== undefined) return refuse(why)
+    const delay = strict?.whyNotAdmit()
+    if (delay !== undefined) return { ok: false, refusal: { why: 'busy', ...delay } }
+    return { ok: true, rootLineage: log.lineage, hasRules: forks.hasRules() }
   }
 
   #respond(link: LinkId, message: Authenticate, decision: Decision): void {

@@ -6,6 +6,8 @@ import type { PeerLink } from './link-table.js'
 export type HowLost = 'gone' | 'unreachable'
 
 export interface LinkOwner {
+  /** The peer's host has accepted an outgoing link, whose handshake is still pending. */
+  connected?(link: LinkId): void
   /** An outgoing link has opened. */
   opened?(link: LinkId): void
   /** @returns why the message is invalid on this link, which is then closed; undefined if it is valid */

@@ -23,6 +23,11 @@ export interface LinkRouterNeeds extends Pick<Shared, 'outbox' | 'time' | 'turnC
 export class LinkRouter {
   constructor(private readonly needs: LinkRouterNeeds) {}
 
+  connected(link: LinkId): void {
+    const peer = this.needs.links.get(link)
+    if (peer !== undefined) this.#ownerOf(peer).connected?.(link)
+  }
+
   opened(link: LinkId, roundTripMs: number | undefined): void {
     const { links, time, retry } = this.needs
     const peer = links.get(link)

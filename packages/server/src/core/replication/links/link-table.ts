@@ -23,6 +23,8 @@ export type LinkPurpose =
   | 'move-up'
   /** Strict mode: we ask for the peer's status, to learn whether the cluster can commit without us. */
   | 'quorum-check'
+  /** Strict mode: we cannot commit, and check whether the peer accepts connections. */
+  | 'reach-check'
   /** Offers the peer some of our clients. */
   | 'offer'
   /** We are full, and ask whether the peer has capacity. */

@@ -14,7 +14,7 @@ import type {
   PublisherMark,
   SnapshotRows,
 } from '@jwp/protocol'
-import type { MemberId } from '@jwp/protocol/internal'
+import type { MemberId, RecordHome } from '@jwp/protocol/internal'
 import type { TableChanges } from '../../base/table-changes.js'
 import type { LogBase } from './log.js'
 
@@ -41,6 +41,8 @@ export interface StrictState {
   readonly version: number
   /** The highest term that this server has followed. */
   readonly term: number
+  /** Absent in a cluster that runs with `--strict`. */
+  readonly home?: RecordHome | undefined
 }
 
 /** The update to the snapshot on disk when the log is compacted. */
@@ -73,7 +75,8 @@ export interface StoreChange {
   readonly drop?: BaseAdvance
   readonly commit?: LogIndex
   readonly highestEpochNumber?: number
-  readonly strict?: StrictState
+  /** Null removes it. */
+  readonly strict?: StrictState | null
   readonly queued?: readonly EntryRun[]
   readonly unqueued?: readonly NumberRange[]
   /** How far sessions have confirmed delivery. Index 0: forget the session. */

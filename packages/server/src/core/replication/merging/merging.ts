@@ -103,12 +103,18 @@ export class Merging implements Forks {
     return this.needs.host.screening.hasRules()
   }
 
+  whyApart(requester: Authenticate | Check): string | undefined {
+    const { origins, options } = this.needs
+    // A strict root never joins another tree. With `--strict`, an unrelated log can only hold an uncommitted first
+    // term, which the first root lost in a crash.
+    if (options.strict?.home === undefined || origins.senior(requester) !== 'they') return undefined
+    return `${requester.name} has the data of an older cluster, which joining would replace: empty its folder, or start it first and let the other servers join it, with empty folders`
+  }
+
   whyRefuse(requester: Authenticate | Check, address: Address | undefined): RefusalReason | undefined {
     const { otherTrees, seniority, origins, options } = this.needs
     if (otherTrees.isMerging) return 'busy'
-    // Refuse an orphan whose log is unrelated to ours and older, since joining would replace that log with ours. Strict
-    // mode needs no such protection: there, an unrelated log can only hold an uncommitted first term, which the first
-    // root lost in a crash.
+    // Refuse an orphan whose log is unrelated to ours and older, since joining would replace that log with ours.
     if (options.strict === undefined && !requester.root && origins.senior(requester) === 'they')
       return 'senior'
     if (!requester.root || !seniority.weAreJuniorTo(requester)) return undefined

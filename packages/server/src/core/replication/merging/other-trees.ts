@@ -10,6 +10,7 @@ import {
 import { earliest } from '../../base/earliest.js'
 import type { Shared } from '../../base/shared.js'
 import type { JoinRequestBuilder } from '../election/join-request-builder.js'
+import { denialCode } from '../election/stop-code.js'
 import type { Attachment } from '../joining/attachment.js'
 import { modeMismatch, type StrictJoining } from '../joining/strict-joining.js'
 import type { SupportedLevels } from '../levels/supported-levels.js'
@@ -61,7 +62,7 @@ export interface OtherTreesNeeds extends Pick<Shared, 'outbox' | 'self' | 'time'
    * Set in strict mode, where a root never merges. It still probes other servers, to learn which are alive and to make
    * itself known to them.
    */
-  readonly strict?: Pick<StrictJoining, 'join' | 'sawTerm'> | undefined
+  readonly strict?: Pick<StrictJoining, 'deniedForMode' | 'join' | 'met' | 'sawTerm'> | undefined
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
   readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
@@ -173,7 +174,8 @@ export class OtherTrees implements TreeListener, LinkOwner {
     }
     if (message.type === 'AUTHENTICATION_FAIL' && dialled !== undefined) {
       if (message.versions === undefined) deadpool.refused(dialled)
-      else this.#cannotMergeWith(dialled, message.info)
+      else if (denialCode(message.info) !== 'mode' || this.needs.strict?.deniedForMode() !== true)
+        this.#cannotMergeWith(dialled, message.info)
     }
     if (!isRequest) {
       // The probed root has responded, so it is reachable. Cancel the fallback of merging through the server that gave
@@ -224,8 +226,10 @@ export class OtherTrees implements TreeListener, LinkOwner {
   /** Answers another root's PROBE. */
   probed(link: LinkId, message: ServerMessageOf<'PROBE'>): void {
     const { role, self, seniority, children, deadpool, links, supportedLevels } = this.needs
+    const apart = this.needs.strict?.met(message.address, { ...message, hasLog: true })
     const { strict } = this.needs
-    const mismatch = modeMismatch(self.address.name, strict?.join, message.address.name, message.strict)
+    const mismatch =
+      apart ?? modeMismatch(self.address.name, strict?.join, message.address.name, message.strict)
     if (mismatch === undefined) {
       deadpool.met([message.address])
       strict?.sawTerm(message.strict!.term)
@@ -266,7 +270,13 @@ export class OtherTrees implements TreeListener, LinkOwner {
     const incompatibility =
       isOther && levels !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
     if (dialled !== undefined && typeof incompatibility !== 'string') foreign.forget(dialled)
-    if (!isOther || this.needs.strict !== undefined) return
+    if (!isOther) return
+    const { strict } = this.needs
+    if (strict !== undefined) {
+      // A root without a record makes itself known to the other, whose probe then makes it join.
+      if (strict.join.cluster === undefined && own === undefined) this.#startProbe(root.address)
+      return
+    }
     if (otherClusters.isPausing(root.address, time.nowMs)) {
       if (dialled !== undefined) otherClusters.note(dialled, restoredRefusal, time.nowMs)
     } else if (typeof incompatibility === 'string') this.#cannotMergeWith(root.address, incompatibility)

@@ -1,6 +1,6 @@
 /**
  * All that the pipeline and joining know about forks: logs whose committed entries differ. A partition causes them in
- * the default mode, but in strict mode only `jwp promote` or a server with an unrelated log does. `merging/` implements
+ * the available mode, but in strict mode only `jwp promote` or a server with an unrelated log does. `merging/` implements
  * this. Except for `keepsLog`, nothing here has any effect while there is one log.
  */
 import type {
@@ -47,6 +47,8 @@ export interface Forks {
   ): Pick<ServerMessageOf<'AUTHENTICATION_SUCCESS'>, 'age' | 'revoked'>
   /** Whether our log has accounts or ACLs, against which a server with an unrelated log must check its entries. */
   hasRules(): boolean
+  /** At the root: why the requester can never join, in words for its operator. */
+  whyApart(requester: Authenticate | Check): string | undefined
   /** At the root: why the requester may not join. If its tree ranks higher, we begin to join it at `address`. */
   whyRefuse(requester: Authenticate | Check, address: Address | undefined): RefusalReason | undefined
   /** Whether to refuse a join that the root has granted, so that the requester's log wins a merge instead. */

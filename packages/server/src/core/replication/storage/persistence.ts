@@ -365,8 +365,8 @@ export class Persistence implements LogFollower {
     if (this.#drop !== undefined) change.drop = this.#drop
     if (terms.highest > this.#highestEpochNumber || this.#isProbing) change.highestEpochNumber = terms.highest
     if (this.strict !== this.#storedStrict) {
-      change.strict = this.strict!
-      this.#storedStrict = this.strict!
+      change.strict = this.strict ?? null
+      this.#storedStrict = this.strict
     }
     if (host.cursors.hasChanged) change.cursors = host.cursors.takeChanges()
     const commit = committed.index

@@ -18,10 +18,13 @@ import { isSameClock, type ClockChoice } from '../time/clock-choice.js'
 import { ClockTimeout } from '../time/clock-timeout.js'
 import type { RoleKeeper } from '../tree/role.js'
 import { ClockSurvey, type ClockSurveyNeeds } from './clock-survey.js'
+import type { ClusterMode } from './cluster-mode.js'
 import { RecordRequest, type RecordClock, type RecordRequestNeeds } from './record-request.js'
 
 export interface RecordAnswer extends Omit<RecordResult, 'type'> {
   readonly type: 'record-answered'
+  /** The record is in a file, whose locks prove that all its members have ended, and that none had a disk. */
+  readonly haveMembersEnded?: boolean | undefined
 }
 
 /**
@@ -42,7 +45,7 @@ interface OwnNeeds extends Pick<Shared, 'options' | 'platform' | 'self' | 'time'
   readonly persistence: Pick<Persistence, 'strict'>
   readonly role: Pick<RoleKeeper, 'isRoot' | 'parentLink'>
   readonly clocks: Pick<ClockChoice, 'all'>
-  readonly freshKey: string
+  readonly clusterMode: Pick<ClusterMode, 'isUndecided' | 'state'>
 }
 
 export class Arbiter {
@@ -52,7 +55,7 @@ export class Arbiter {
    * The term, root and members in the clock service's last answer, possibly another cluster's. Undefined if the last
    * request failed, or none was made.
    */
-  shown: { readonly record: ClusterRecord | undefined } | undefined
+  shown: (Pick<RecordAnswer, 'haveMembersEnded' | 'record'> & { readonly atMs: number }) | undefined
   /** Why the cluster record at the clock cannot be updated at present, or undefined if no problem is known. */
   fault: string | undefined
   /** The clock service last answered with an older version of the cluster's state than this server had already seen. */
@@ -73,8 +76,7 @@ export class Arbiter {
   }
 
   get state(): StrictState {
-    const { persistence, self, freshKey } = this.needs
-    return (persistence.strict ??= { member: self.id, key: freshKey, version: 0, term: 0 })
+    return this.needs.clusterMode.state
   }
 
   get member(): MemberId {
@@ -90,16 +92,38 @@ export class Arbiter {
     return this.needs.platform.sha256Hex(this.state.key)
   }
 
+  /** The record's home has answered that it has none, although this cluster had one. */
+  get isLost(): boolean {
+    return this.state.version > 0 && this.shown !== undefined && this.shown.record === undefined
+  }
+
+  /** This cluster's record, if its home has shown it since that time and has not failed afterwards. */
+  recordShownSince(sinceMs: number): ClusterRecord | undefined {
+    const { shown, fault } = this
+    const isCurrent = shown !== undefined && shown.atMs >= sinceMs && fault === undefined
+    return isCurrent && shown.record?.cluster === this.cluster ? shown.record : undefined
+  }
+
+  /** A server that has never had a peer begins a term. Its record exists only here, with the version 0. */
+  beginAlone(term: number): void {
+    const { self, persistence } = this.needs
+    const { member } = this
+    const root = { id: self.id, member, host: self.address.host, port: self.address.port }
+    this.record = { cluster: this.#hashedKey, version: 0, term, root, members: [member], promotedTerm: term }
+    persistence.strict = { ...this.state, term }
+  }
+
   /**
    * How much longer than usual it is worth waiting for the record. The host that has failed may also have led etcd, and
    * no server can do better until etcd has a new leader.
    */
   get patienceMs(): number {
-    return this.needs.clocks.all.length > 1 ? storeElectionMs : 0
+    return this.state.home !== 'file' && this.needs.clocks.all.length > 1 ? storeElectionMs : 0
   }
 
   /** Reads the cluster's term, root and members from the clock service, unless that was done within `everyMs`. */
   refresh(everyMs: number): void {
+    if (this.needs.clusterMode.isUndecided) return
     if (this.needs.time.nowMs >= (this.refreshAtMs(everyMs) ?? Infinity)) this.#ask(undefined)
   }
 
@@ -120,8 +144,8 @@ export class Arbiter {
     this.#notBeforeMs = 0
   }
 
-  answered({ nonce, record, info, etcd }: RecordAnswer): void {
-    const { role } = this.needs
+  answered({ nonce, record, info, etcd, haveMembersEnded }: RecordAnswer): void {
+    const { role, time } = this.needs
     const request = this.#request
     this.survey.answered({ nonce, info })
     const clock = request?.answered(nonce, info)
@@ -130,10 +154,11 @@ export class Arbiter {
       this.#end(this.#faultOf(record, request, clock))
       this.#clocks = [clock, ...this.#clocks.filter((other) => other !== clock)]
       this.#endBackoffs()
-      this.shown = { record }
+      this.shown = { record, haveMembersEnded, atMs: time.nowMs }
       this.isRolledBack = record?.cluster === this.#hashedKey && isOlder(record, request.known)
       if (this.isRolledBack) return this.#fence(record!)
-      if (role.isRoot && request.write === undefined) this.survey.begin(clock.address, etcd)
+      if (role.isRoot && request.write === undefined && clock.address !== undefined)
+        this.survey.begin(clock.address, etcd, this.#idAtHome)
     }
     // A server with a parent gets the cluster record from that parent. Any other adopts the clock's, even if the
     // request has already timed out.
@@ -144,8 +169,16 @@ export class Arbiter {
    * Adopts the parent's copy of the cluster's term, root and members, and the key that authorises changing them at the
    * clock service.
    */
-  adopt({ key, record }: Standing): void {
-    if (this.state.version === 0) this.needs.persistence.strict = { ...this.state, key }
+  adopt({ key, home, record }: Standing): void {
+    const { clusterMode, persistence } = this.needs
+    if (clusterMode.isUndecided) {
+      // The terms that this server has had alone belong to another log.
+      persistence.strict = { ...this.state, term: 0 }
+      this.record = undefined
+      this.#request = undefined
+    }
+    if (this.state.version === 0 || home !== this.state.home)
+      persistence.strict = { ...this.state, key, home }
     this.fault = undefined
     this.shown = undefined
     this.isRolledBack = false
@@ -202,13 +235,17 @@ export class Arbiter {
   #faultOf(
     record: ClusterRecord | undefined,
     { known, write }: RecordRequest,
-    { address: { host, port } }: RecordClock,
+    { address }: RecordClock,
   ): string | undefined {
-    const clock = `the clock at ${host}:${port}`
+    const clock = address === undefined ? 'this machine' : `the clock at ${address.host}:${address.port}`
     const advice = 'run "jwp promote NAME --accept-loss" for the server with the longest log'
+    const isForeign = record !== undefined && record.cluster !== this.#hashedKey
+    if (isForeign && known.home !== undefined)
+      return `${clock} keeps only the record of another cluster: upgrade that clock`
     if (known.version === 0) return undefined
+    if (record === undefined && known.home !== undefined) return `${clock} has no record of this cluster`
     if (record === undefined) return `${clock} has no record of this cluster: check --clock, or ${advice}`
-    if (record.cluster !== this.#hashedKey)
+    if (isForeign)
       return `${clock} belongs to another cluster: check --clock. If the record was lost and an emptied server has founded that cluster, stop that server, empty its folder again, remove the record, and ${advice}`
     if (isFence(record)) return `${clock} had a rolled-back record, which is now fenced: ${advice}`
     if (!isOlder(record, known) && !(write !== undefined && record.version === known.version))
@@ -216,12 +253,17 @@ export class Arbiter {
     return `${clock} has a rolled-back record (version ${record.version}, this server has seen ${known.version}): ${advice}`
   }
 
+  /** The id under which the record's home keeps it. */
+  get #idAtHome(): string | undefined {
+    return this.state.home && this.#hashedKey
+  }
+
   #ask(write: RecordWrite | undefined): void {
-    const { all } = this.needs.clocks
-    const kept = this.#clocks.filter((clock) => all.some((address) => isSameClock(address, clock.address)))
-    const added = all.filter((address) => !kept.some((clock) => isSameClock(address, clock.address)))
+    const all = this.state.home === 'file' ? [undefined] : this.needs.clocks.all
+    const kept = this.#clocks.filter((clock) => all.some((address) => isSameHome(address, clock.address)))
+    const added = all.filter((address) => !kept.some((clock) => isSameHome(address, clock.address)))
     this.#clocks = [...kept, ...added.map((address) => ({ address, timeout: new ClockTimeout() }))]
-    this.#request = new RecordRequest(this.#requestNeeds, this.#clocks, write, this.state)
+    this.#request = new RecordRequest(this.#requestNeeds, this.#clocks, write, this.state, this.#idAtHome)
   }
 
   /** Timeouts that a fault has doubled must not slow down the recovery from the next one. */
@@ -244,6 +286,9 @@ export class Arbiter {
     this.#notBeforeMs = fault === undefined ? 0 : endedMs + this.needs.options.timing.heartbeatEveryMs
   }
 }
+
+const isSameHome = (one: RecordClock['address'], other: RecordClock['address']): boolean =>
+  one === undefined || other === undefined ? one === other : isSameClock(one, other)
 
 const isFence = ({ members }: ClusterRecord): boolean => members.length === 0
 

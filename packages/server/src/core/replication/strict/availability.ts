@@ -1,7 +1,7 @@
 /**
  * Decides whether a server in strict mode serves clients. If it has had no root that can commit for the heartbeat
- * timeout, it stops serving them, so that they move to another server. A server without a parent makes this decision
- * for its whole subtree.
+ * timeout, it pauses: it admits no logins and no messages. If other servers may be committing without it, it then sends
+ * its clients to them. A server without a parent makes this decision for its whole subtree.
  */
 import type { Service } from '@jwp/protocol/internal'
 import type { Shared } from '../../base/shared.js'
@@ -10,6 +10,7 @@ import type { Timers } from '../links/timers.js'
 import type { Children } from '../tree/children.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { Arbiter } from './arbiter.js'
+import type { ReachCheck } from './reach-check.js'
 
 /** Cap on the distinct reasons that are logged during one outage. */
 const maxReported = 8
@@ -20,14 +21,19 @@ export interface AvailabilityNeeds extends Pick<Shared, 'options' | 'outbox' | '
   readonly children: Pick<Children, 'count'>
   readonly role: Pick<RoleKeeper, 'parentLink'>
   readonly arbiter: Pick<Arbiter, 'patienceMs'>
+  readonly reachCheck: Pick<ReachCheck, 'mayOthersCommit' | 'start' | 'stop'>
 }
 
 export class Availability {
   service: Service = 'off'
+  /** When this server last stopped serving. It may have missed a ban since. */
+  pausedMs = -Infinity
+  /** Commits have been stalled for longer than the grace period. */
+  isOverdue = false
   /** When this server starts refusing logins, or undefined while it is committing. */
   #pausesAtMs: number | undefined
   /**
-   * When clients are disconnected if commits stay stalled. `review` stores it, rather than it being computed on demand,
+   * When the grace period ends if commits stay stalled. `review` stores it, rather than it being computed on demand,
    * because the grace period scales with latencies that change between turns.
    */
   #endsAtMs = Infinity
@@ -44,6 +50,11 @@ export class Availability {
     this.#lostHeardMs = this.needs.links.lostHeardMs
   }
 
+  /** The search for a parent is delayed on purpose, so commits will not resume soon. */
+  pauseNow(): void {
+    this.#set(this.service === 'off' ? 'off' : 'paused', undefined)
+  }
+
   serverReached(): void {
     this.#hasReachedServer = true
   }
@@ -52,6 +63,8 @@ export class Availability {
   follow(service: Service, why: string | undefined): void {
     this.#pausesAtMs = undefined
     this.#lostHeardMs = undefined
+    this.isOverdue = false
+    this.needs.reachCheck.stop()
     this.#set(service, why)
   }
 
@@ -61,7 +74,7 @@ export class Availability {
    * @param hasAllMembers this root waits only for the disks of its children, so no other server can do better
    */
   review(why: string | undefined, hasAllMembers: boolean): void {
-    const { time, options, timers, children, arbiter } = this.needs
+    const { time, options, timers, children, arbiter, reachCheck } = this.needs
     const { silenceLimitMs, heartbeatEveryMs } = options.timing
     const sinceMs = this.#lostHeardMs ?? time.nowMs
     this.#lostHeardMs = undefined
@@ -86,19 +99,23 @@ export class Availability {
     this.#endsAtMs = this.#pausesAtMs + graceMs
     if (hasAllMembers) this.#endsAtMs = Infinity
     if (time.nowMs < this.#pausesAtMs) return
-    this.#set(this.service === 'off' || time.nowMs >= this.#endsAtMs ? 'off' : 'paused', why)
+    this.isOverdue = time.nowMs >= this.#endsAtMs
+    const isOff = this.service === 'off' || (this.isOverdue && reachCheck.mayOthersCommit)
+    if (isOff || hasAllMembers) reachCheck.stop()
+    else reachCheck.start()
+    this.#set(isOff ? 'off' : 'paused', why)
   }
 
   nextDeadlineMs(): number | undefined {
     if (this.#pausesAtMs === undefined) return undefined
-    if (this.service === 'on') return this.#pausesAtMs
-    if (this.service === 'paused') return this.#hadAllMembers ? undefined : this.#endsAtMs
-    return this.#reported.size === 0 ? this.#pausesAtMs : undefined
+    if (this.service === 'on' || this.#reported.size === 0) return this.#pausesAtMs
+    return this.service === 'off' || this.#hadAllMembers || this.isOverdue ? undefined : this.#endsAtMs
   }
 
   #set(service: Service, why: string | undefined): void {
-    const { outbox, turnChanges } = this.needs
+    const { outbox, turnChanges, time } = this.needs
     const wasOn = this.service === 'on'
+    if (wasOn && service !== 'on') this.pausedMs = time.nowMs
     if (service !== this.service) turnChanges.note()
     this.service = service
     if (service === 'on') {

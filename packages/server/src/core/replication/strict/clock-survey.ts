@@ -48,7 +48,7 @@ export class ClockSurvey {
   }
 
   /** This clock has just served a read. */
-  begin(working: ClockAddress, etcd: EtcdMembers | undefined): void {
+  begin(working: ClockAddress, etcd: EtcdMembers | undefined, cluster: string | undefined): void {
     const { clocks, outbox, time, nextNonce } = this.needs
     this.#etcd = etcd
     if (time.nowMs < this.#nextMs) return
@@ -58,7 +58,7 @@ export class ClockSurvey {
       const before = this.#of(address)
       const isSilent = before?.nonce !== undefined
       const nonce = nextNonce()
-      outbox.push({ type: 'ask-record', clock: address, nonce, write: undefined, anew: isSilent })
+      outbox.push({ type: 'ask-record', clock: address, nonce, cluster, write: undefined, anew: isSilent })
       return { address, nonce, isUp: !isSilent && before?.isUp !== false }
     })
   }

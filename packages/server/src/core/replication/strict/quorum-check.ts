@@ -15,6 +15,7 @@ import type { Timers } from '../links/timers.js'
 import type { Children } from '../tree/children.js'
 import type { Deadpool } from '../tree/deadpool.js'
 import type { RoleKeeper } from '../tree/role.js'
+import type { ClusterMode } from './cluster-mode.js'
 
 /** How many servers are asked beyond `--min-in-sync`. */
 const maxSpares = 16
@@ -29,7 +30,7 @@ export interface QuorumCheckNeeds extends Pick<Shared, 'options' | 'self' | 'tim
   readonly children: Pick<Children, 'all'>
   readonly deadpool: Pick<Deadpool, 'heirs' | 'members' | 'path'>
   readonly role: Pick<RoleKeeper, 'isDrainRequested' | 'isRoot'>
-  readonly minInSync: number
+  readonly clusterMode: Pick<ClusterMode, 'minInSync'>
   readonly rootHasFreeSlot: () => boolean
 }
 
@@ -94,12 +95,12 @@ export class QuorumCheck implements LinkOwner {
 
   /** The servers to ask, starting with the root and its in-sync children. */
   #others(): Address[] {
-    const { deadpool, children, self, minInSync } = this.needs
+    const { deadpool, children, self, clusterMode } = this.needs
     const near = [...deadpool.path.slice(-1), ...deadpool.heirs, ...children.all()]
     const all = [...near.map(({ address }) => address), ...deadpool.members]
     const others = new Map(all.map((address) => [endpointKey(address), address]))
     others.delete(endpointKey(self.address))
-    return [...others.values()].slice(0, minInSync + maxSpares)
+    return [...others.values()].slice(0, clusterMode.minInSync + maxSpares)
   }
 
   /**
@@ -121,7 +122,7 @@ export class QuorumCheck implements LinkOwner {
     const rootId = deadpool.path.at(-1)?.id
     const root = [...answers.values()].find((status) => status.role === 'root' && status.id === rootId)
     if (root === undefined && !role.isRoot) return 'the cluster may need this server: no root answers'
-    const { minInSync } = root?.strict ?? this.needs
+    const { minInSync } = root?.strict ?? this.needs.clusterMode
     // A server may be known under several addresses.
     const usable = new Set<ServerId>()
     const faults: string[] = []
@@ -134,7 +135,8 @@ export class QuorumCheck implements LinkOwner {
     }
     if (usable.size >= minInSync) return undefined
     const why = faults.slice(0, maxNamed).join(', ') || 'start another one first'
-    return `the cluster cannot commit without this server (--min-in-sync is ${minInSync}): ${why}`
+    const minimum = minInSync > 1 ? ` (--min-in-sync is ${minInSync})` : ''
+    return `the cluster cannot commit without this server${minimum}: ${why}`
   }
 
   /** Why that server does not count. @param root undefined if this server is the root */

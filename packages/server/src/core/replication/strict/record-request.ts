@@ -14,20 +14,24 @@ import type { ClockTimeout } from '../time/clock-timeout.js'
 import type { RoleKeeper } from '../tree/role.js'
 
 /**
- * Reads or writes the strict-mode record (term, root and members) at the clock, on a connection of its own to each
- * clock. Answered by `record-answered`, if at all.
+ * Reads or writes the strict-mode record (term, root and members), on a connection of its own to each clock. Answered by
+ * `record-answered`, if at all.
  */
 export interface RecordEffect {
   readonly type: 'ask-record'
-  readonly clock: ClockAddress
+  /** Undefined if the record's home is a file. This server then holds a lock beside it, from now until it ends. */
+  readonly clock: ClockAddress | undefined
   readonly nonce: number
+  /** The cluster's id, unless it runs with `--strict`. */
+  readonly cluster: string | undefined
   readonly write: RecordWrite | undefined
   /** Replace a connection that may be dead, as in `ask-clock`. */
   readonly anew: boolean
 }
 
 export interface RecordClock {
-  readonly address: ClockAddress
+  /** Undefined for the record's file. */
+  readonly address: ClockAddress | undefined
   readonly timeout: ClockTimeout
 }
 
@@ -64,6 +68,7 @@ export class RecordRequest {
     clocks: readonly RecordClock[],
     readonly write: RecordWrite | undefined,
     readonly known: StrictState,
+    private readonly cluster: string | undefined,
   ) {
     this.startedMs = needs.time.nowMs
     const dueMs = this.startedMs + needs.timers.clockTimeoutMs()
@@ -117,13 +122,13 @@ export class RecordRequest {
   #send(attempt: Attempt): void {
     const { time, timers, outbox, persistence, nextNonce } = this.needs
     const { address: clock, timeout } = attempt.clock
-    const { write } = this
+    const { write, cluster } = this
     const nonce = (attempt.nonce = nextNonce())
     attempt.askedMs = time.nowMs
     attempt.dueMs = time.nowMs + timeout.timeoutMs(timers.attachTimeoutMs())
     // The connection to a clock that was not in use may have died in an earlier fault.
     const anew = timeout.isSilent || (attempt !== this.#attempts[0] && !attempt.hasFailed)
-    const send = (): void => outbox.push({ type: 'ask-record', clock, nonce, write, anew })
+    const send = (): void => outbox.push({ type: 'ask-record', clock, nonce, cluster, write, anew })
     // Before creating the cluster record, store its key on disk. If a crash lost the key, the record could never be
     // updated.
     if (write?.ifVersion === 0) persistence.onceStored(send)
@@ -137,7 +142,7 @@ export class RecordRequest {
     attempt.dueMs = Math.max(time.nowMs, attempt.askedMs + options.timing.heartbeatEveryMs)
     for (const other of this.#attempts)
       if (other.nonce === undefined && !other.hasFailed) other.dueMs = time.nowMs
-    const { host, port } = attempt.clock.address
-    return `cannot use the record at the clock ${host}:${port}: ${info}`
+    const { address } = attempt.clock
+    return `cannot use the record ${address === undefined ? 'on this machine' : `at the clock ${address.host}:${address.port}`}: ${info}`
   }
 }

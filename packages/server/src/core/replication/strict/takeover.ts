@@ -10,7 +10,7 @@
 import { isRestoredTerm, serverNameOf, type Position } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
 import type { Shared } from '../../base/shared.js'
-import type { Verdict } from '../election/default-election.js'
+import type { Verdict } from '../election/available-election.js'
 import type { Candidate } from '../election/poll.js'
 import { isBetterPosition } from '../election/position.js'
 import type { Timers } from '../links/timers.js'
@@ -20,6 +20,9 @@ import type { Deadpool } from '../tree/deadpool.js'
 import type { RoleKeeper } from '../tree/role.js'
 import type { Terms } from '../tree/terms.js'
 import type { Arbiter } from './arbiter.js'
+import type { ClusterMode } from './cluster-mode.js'
+import type { LoneServer } from './lone-server.js'
+import type { Recovery } from './recovery.js'
 
 /**
  * If the clock service has lost the cluster's term and members, they are recreated with the term and version raised by
@@ -34,7 +37,9 @@ export interface TakeoverNeeds extends Pick<Shared, 'options' | 'outbox' | 'plat
   readonly log: Pick<Log, 'last' | 'lastEpoch'>
   readonly role: Pick<RoleKeeper, 'isDraining' | 'isLeaving'>
   readonly terms: Pick<Terms, 'highest'>
-  readonly minInSync: number
+  readonly clusterMode: ClusterMode
+  readonly lone: Pick<LoneServer, 'found' | 'whyNotFound'>
+  readonly recovery: Recovery
   readonly arbiter: Arbiter
 }
 
@@ -49,6 +54,8 @@ export class Takeover {
   #better: string | undefined
   /** At the last poll, this server reached fewer servers than a root needs. */
   #reachesTooFew = false
+  /** At the last poll, this server reached no other, and had no reason to wait for one. */
+  #isAlone = false
   #promotion: { readonly request: number; readonly term: number; hasAsked: boolean } | undefined
 
   constructor(private readonly needs: TakeoverNeeds) {}
@@ -69,8 +76,14 @@ export class Takeover {
     return this.mayClaim && !this.#reachesTooFew
   }
 
+  /** Whether this server may commit alone in the term that it has claimed. */
+  get isAlone(): boolean {
+    return this.#isAlone
+  }
+
   parentLost(): void {
     this.#reachesTooFew = false
+    this.#isAlone = false
     this.#orphanedMs = this.needs.time.nowMs
     this.#seenTerm = this.needs.arbiter.state.term
     this.whyWaiting = 'looking for the root'
@@ -103,24 +116,52 @@ export class Takeover {
         isBetterPosition({ ...answer.position, rank: own.rank, id: own.id }, own) &&
         answer.position.index > 0,
     )?.key
-    const why =
-      arbiter.state.version === 0
-        ? this.#whyNotCreateCluster(candidates, own, ofPeers)
-        : this.#whyNotClaim(candidates, own)
+    const why = this.#whyWait(candidates, own, ofPeers)
     if (why === undefined) return { is: 'take-over', fingerprint: 'strict', allGone: false }
     const refusal = candidates.find(({ answer }) => answer.is === 'useless' && answer.why.includes(' '))
     this.whyWaiting = refusal?.answer.is === 'useless' ? `${why}; ${refusal.key}: ${refusal.answer.why}` : why
     return { is: 'wait', why }
   }
 
+  #whyWait(
+    candidates: readonly Candidate[],
+    own: Position,
+    ofPeers: Verdict | undefined,
+  ): string | undefined {
+    const { arbiter, clusterMode, lone, recovery, role } = this.needs
+    if (role.isLeaving) return 'shutting down'
+    if (clusterMode.isUndecided) return lone.whyNotFound(candidates, own, ofPeers)
+    if (arbiter.state.version === 0) return this.#whyNotCreateCluster(candidates, own, ofPeers)
+    return recovery.isNeeded ? recovery.whyWait(candidates, own) : this.#whyNotClaim(candidates, own)
+  }
+
   /** Asks the clock for the next term, after two polls have allowed it. `StrictMode.recordAnswered` begins that term. */
   claim(): void {
-    const { arbiter, minInSync } = this.needs
+    const { arbiter, clusterMode, lone, recovery } = this.needs
     const { record, member } = arbiter
+    if (clusterMode.isUndecided) return lone.found()
+    if (recovery.isNeeded) return this.#recover()
     if (record === undefined) return this.#begin(0, 0)
     const survivors = record.members.filter((each) => each !== record.root.member || each === member)
-    const members = survivors.length >= minInSync ? survivors : record.members
+    const kept = survivors.length >= this.#wantedMembers ? survivors : record.members
+    const members = this.#isAlone ? [member] : kept
     arbiter.write(record.version, this.#recordOf(record, members))
+  }
+
+  /** Without `--strict`, one member suffices, but a second is worth a short wait. */
+  get #wantedMembers(): number {
+    const { home, minInSync } = this.needs.clusterMode
+    return home === undefined ? minInSync : 2
+  }
+
+  #recover(): void {
+    const { arbiter, clusterMode } = this.needs
+    const record = arbiter.shown?.record
+    this.#isAlone = false
+    if (record !== undefined) return this.#begin(record.version, 0, record.term)
+    clusterMode.reconsiderHome()
+    arbiter.retryNow()
+    this.#begin(0, lostRecordGap)
   }
 
   /** The term that the clock has granted to this server process, if it has not begun yet. */
@@ -132,13 +173,14 @@ export class Takeover {
 
   /** An operator makes this orphan the root, even if it lacks committed entries. */
   promote(request: number): void {
-    const { outbox, arbiter } = this.needs
+    const { outbox, arbiter, clusterMode, lone } = this.needs
     const info =
       this.#promotion !== undefined
         ? 'a promotion is in progress'
         : this.#better && `${this.#better} has a newer or longer log: promote that server, or stop it first`
     if (info !== undefined) return outbox.push({ type: 'answer-operator', request, info })
     this.#promotion = { request, term: arbiter.state.term, hasAsked: false }
+    if (clusterMode.isUndecided) return lone.found()
     arbiter.retryNow()
     arbiter.refresh(0)
   }
@@ -180,9 +222,8 @@ export class Takeover {
   }
 
   #whyNotClaim(candidates: readonly Candidate[], own: Position): string | undefined {
-    const { arbiter, time, timers, minInSync } = this.needs
+    const { arbiter, time, timers, clusterMode } = this.needs
     const { record, state, fault } = arbiter
-    if (this.needs.role.isLeaving) return 'shutting down'
     if (fault !== undefined) return fault
     if (record?.version !== state.version) return 'reading the record at the clock'
     if (record.term > this.#seenTerm) this.#quietUntilMs = time.nowMs + timers.attachTimeoutMs()
@@ -194,12 +235,19 @@ export class Takeover {
     if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
     const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
     const reached = this.#countReached(orphans)
+    const mayBeAlone =
+      clusterMode.home !== undefined &&
+      (candidates.every(({ answer }) => answer.is === 'gone') ||
+        time.nowMs >= this.#orphanedMs + timers.graceMs())
+    const minInSync = mayBeAlone ? 1 : this.#wantedMembers
+    this.#isAlone = mayBeAlone && reached === 1
     // A new root normally has to reach `minInSync` servers. If the stored in-sync set is smaller, reaching that many is
     // enough: no root can be committing then, and its members may not know of the other servers that are waiting to
     // join.
     this.#reachesTooFew = reached < Math.min(minInSync, record.members.length)
     const better = orphans.find((position) => position.mayClaim === true && isBetterPosition(position, own))
     if (better !== undefined) return `${serverNameOf(better.id)} has a better position`
+    if (this.#reachesTooFew && clusterMode.home !== undefined) return 'no other server answers'
     if (this.#reachesTooFew) return `${reached} of ${minInSync} servers are reachable (--min-in-sync)`
     return time.nowMs < this.#quietUntilMs ? `${serverNameOf(record.root.id)} has begun a term` : undefined
   }
@@ -262,6 +310,7 @@ export class Takeover {
    */
   #meetRecordedRoot(): void {
     const { arbiter, deadpool, self, options, log } = this.needs
+    if (this.needs.clusterMode.isUndecided) return
     const isFree = log.last === 0 && options.remote === undefined && options.peers === undefined
     const root = (isFree ? arbiter.shown?.record : arbiter.record)?.root
     if (root === undefined) return

@@ -29,9 +29,10 @@ export class Deadpool implements TreeListener, TreeShape {
   readonly #contacts: Contacts
   /**
    * Contacts from the previous run. Without a data folder they may belong to another cluster, so they are polled only
-   * when the configured parent is gone, and never if none is configured.
+   * when the configured parent is gone. If none is configured, they are asked only whether they know this server.
    */
   #remembered: readonly Address[]
+  #isAskingRemembered = false
 
   constructor(private readonly needs: DeadpoolNeeds) {
     const { contacts, remote, disk } = needs.options
@@ -119,6 +120,20 @@ export class Deadpool implements TreeListener, TreeShape {
     return this.#remembered.length > 0
   }
 
+  get isAskingRemembered(): boolean {
+    return this.#isAskingRemembered
+  }
+
+  /** Polls the server addresses from before the restart, without making them contacts. */
+  askRemembered(): void {
+    this.#isAskingRemembered = this.hasRemembered
+  }
+
+  /** Whether this server would contact that one, if it were looking for a parent or for other trees. */
+  knows(address: Address): boolean {
+    return [...this.candidates(), ...this.#members].some((known) => sameEndpoint(known, address))
+  }
+
   /** Adds the server addresses from before the restart to those that are polled. Returns their number. */
   recall(): number {
     const { length } = this.#remembered
@@ -131,6 +146,7 @@ export class Deadpool implements TreeListener, TreeShape {
   /** Discards the server addresses from before the restart, which are irrelevant once this server is in a cluster. */
   forgetRemembered(): void {
     this.#remembered = []
+    this.#isAskingRemembered = false
   }
 
   /**
@@ -145,6 +161,7 @@ export class Deadpool implements TreeListener, TreeShape {
       ...(remote === undefined ? [] : [remote]),
       ...(this.needs.options.peers ?? []),
       ...this.contacts,
+      ...(this.#isAskingRemembered ? this.#remembered : []),
     ]
     const mine = this.needs.children.sample()
     const isMine = (address: Address): boolean =>

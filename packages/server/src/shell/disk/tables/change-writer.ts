@@ -84,7 +84,8 @@ export class ChangeWriter {
     if (log.end !== before) this.#facts.set('end', log.end)
     this.#facts.set('journal', number)
     for (const [name, value] of this.#facts)
-      this.tables.digests.put(this.tables.facts, name, encodeRecord(value))
+      if (value === null) this.tables.digests.remove(this.tables.facts, name)
+      else this.tables.digests.put(this.tables.facts, name, encodeRecord(value))
     this.#facts.clear()
     this.tables.digests.store()
   }
@@ -139,13 +140,15 @@ export class ChangeWriter {
   }
 }
 
-const levelOfStrictMode = 5
-
 function formatOf({ restart, append, queued, strict }: StoreChange): number {
-  // Strict mode needs a format that older releases refuse to open, since they would run the folder in the default mode.
-  if (strict !== undefined) return formatAt(levelOfStrictMode)
   const inEntries = levelNeededBy([...(append?.runs ?? []), ...(queued ?? [])], nodePlatform)
-  return formatAt(Math.max(restart?.level ?? 1, inEntries))
+  return formatAt(Math.max(restart?.level ?? 1, inEntries, levelOf(strict)))
+}
+
+/** Older releases must refuse the folder of a strict cluster that they would run in another mode. */
+function levelOf(strict: StoreChange['strict']): number {
+  if (strict === undefined || strict === null) return 1
+  return strict.home !== undefined && strict.version > 0 ? 8 : 5
 }
 
 /** @param write returns the number of bytes written */

@@ -21,6 +21,7 @@ import {
   unpackPending,
   type Address,
 } from '@jwp/protocol'
+import { recordHomeShape } from '@jwp/protocol/internal'
 import { joinParts, type StoredBase, type StoredState } from '@jwp/server/core'
 import type { StoredShape } from './change-writer.js'
 import { DiskLogStore } from './disk-log-store.js'
@@ -46,7 +47,7 @@ const baseFact = record({
   lastTimestamp: count,
 })
 
-const strictFact = record({ member: name, key: name, version: count, term: count })
+const strictFact = record({ member: name, key: name, version: count, term: count, home: recordHomeShape })
 
 /** Reads everything, the log included, and keeps nothing. @throws DamagedData */
 export function verifyContents(tables: Tables): void {

@@ -1,5 +1,5 @@
 /**
- * The default mode's election; strict mode's is `strict/takeover.ts`. It decides what an orphan does after a poll has
+ * The available mode's election; strict mode's is `strict/takeover.ts`. It decides what an orphan does after a poll has
  * found no root: defer to a server with a better log position, become root, or poll again.
  *
  * Acting on stale or partial answers would briefly yield two roots. So an heir (an in-sync child of the lost root)

@@ -1,4 +1,7 @@
-/** The default mode's commit rule: a root waits for its in-sync children, and commits alone if it has none to wait for. */
+/**
+ * A root waits for its in-sync children, and commits alone if it has none to wait for. That is the available mode's
+ * whole commit rule.
+ */
 import type { LogIndex } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
 import type { Log } from '../log/log.js'
@@ -17,7 +20,7 @@ const nearBytes = 1_048_576
 /** Even a child that has caught up lacks the entries that are in flight, which may exceed that share of a small log. */
 const inFlightBytes = 4_096
 
-export interface DefaultRuleNeeds extends Pick<Shared, 'options'> {
+export interface ChildRuleNeeds extends Pick<Shared, 'options'> {
   readonly children: Pick<Children, 'areAllDisksStalled' | 'count'>
   readonly inSync: Pick<InSyncChildren, 'acknowledgedByAll' | 'acknowledgedByAny' | 'dropLaggards'>
   readonly aloneCheck: Pick<AloneCheck, 'certainAtMs' | 'mayCommitAlone'>
@@ -26,11 +29,11 @@ export interface DefaultRuleNeeds extends Pick<Shared, 'options'> {
   readonly role: Pick<RoleKeeper, 'isDiskStalled' | 'isRoot'>
 }
 
-export class DefaultRule implements CommitRule {
+export class ChildRule implements CommitRule {
   /** This root commits without acknowledgements. */
   #isAlone = false
 
-  constructor(private readonly needs: DefaultRuleNeeds) {}
+  constructor(private readonly needs: ChildRuleNeeds) {}
 
   committable(stored: LogIndex): LogIndex {
     const { role, children, inSync, aloneCheck } = this.needs
@@ -42,6 +45,11 @@ export class DefaultRule implements CommitRule {
     const hasOnlyDisk = this.#hasOnlyWorkingDisk
     inSync.dropLaggards(hasOnlyDisk)
     return Math.min(inSync.acknowledgedByAll() ?? (hasOnlyDisk ? stored : 0), stored)
+  }
+
+  /** As of the last call of `committable`. */
+  get waitsForNoChild(): boolean {
+    return this.#isAlone || (this.needs.children.count > 0 && this.#hasOnlyWorkingDisk)
   }
 
   get inSyncFrom(): LogIndex {
