@@ -1,7 +1,8 @@
-/** A server that is cut off declares all others gone. That must not publish the wills of their clients. */
+/** Neither a server that is cut off, and declares all others gone, nor a rolling restart publishes false wills. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
+import { connectAsync, type MqttClient } from 'mqtt'
 import { RawMqtt } from '../support/raw-mqtt.js'
 import { RealCluster } from '../support/real-cluster.js'
 
@@ -96,5 +97,55 @@ test.serial(
       (await watcher.messagesUntil('end')).map(({ payload }) => payload.toString()),
       [],
     )
+  },
+)
+
+test.serial(
+  'a drain and a shutdown publish only the wills of the MQTT.js devices that do not return',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    const ports: number[] = []
+    for (const letter of 'abc') {
+      const flags = ['--mqtt-will-grace', '8s']
+      ports.push((await cluster.startServer(letter, letter === 'a' ? undefined : 'a', flags)).port)
+    }
+    await cluster.untilOneTree('a', 'b', 'c')
+    const watcher = new RawMqtt(t, ports[2]!, 5)
+    await watcher.connect()
+    await watcher.subscribe('wills/#')
+    const connectDevice = async (name: string, protocolVersion: 4 | 5, clean: boolean, route: number[]) => {
+      const device = await connectAsync({
+        servers: route.map((port) => ({ host: '127.0.0.1', port })),
+        clientId: name,
+        protocolVersion,
+        clean,
+        reconnectPeriod: route.length > 1 ? 100 : 0,
+        will: { topic: `wills/${name}`, payload: Buffer.from(name), qos: 1 },
+        ...(protocolVersion === 5 && !clean && { properties: { sessionExpiryInterval: 3_600 } }),
+      })
+      device.on('error', () => undefined)
+      t.teardown(() => device.endAsync(true))
+      return device
+    }
+    const healthy: MqttClient[] = []
+    for (const version of [4, 5] as const)
+      for (const clean of [true, false])
+        healthy.push(await connectDevice(`healthy-${version}-${clean}`, version, clean, ports))
+    await connectDevice('drained', 4, true, [ports[0]!])
+    await connectDevice('stopped', 5, false, [ports[1]!])
+    const areAt = (port: number) => (): boolean =>
+      healthy.every(({ connected, options }) => connected && options.port === port)
+
+    const drain = cluster.start('drain', 0, ['drain', String(ports[0]), '--exit'])
+    t.is(await drain.ended, 0, drain.printed())
+    await eventually('the devices are at b', areAt(ports[1]!))
+    cluster.server('b').child.kill('SIGTERM')
+    await eventually('the devices are at c', areAt(ports[2]!))
+
+    // Any false will would be due no later than the second of these.
+    t.deepEqual([await watcher.text(), await watcher.text()], ['drained', 'stopped'])
+    await watcher.publish('wills/end', 'end')
+    t.deepEqual(await watcher.messagesUntil('end'), [])
   },
 )

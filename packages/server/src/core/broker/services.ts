@@ -15,8 +15,10 @@ export {
   type MovedRow,
   type Operation,
   type ProgressRow,
+  type SessionRow,
 } from './mqtt-sessions/rows.js'
 export type { FormerRow, SubscriptionOptions, SubscriptionRow, WillRow } from './mqtt-sessions/rows.js'
+export { isSentAway } from './mqtt-sessions/will-graces.js'
 export { heapCosts, textBytes } from './quotas/heap-costs.js'
 export { fairAllowance } from './quotas/quota.js'
 export { Usage } from './quotas/usage.js'
@@ -73,7 +75,9 @@ export interface PersistentSessionServices {
     | 'followsWatermark'
     | 'formerOf'
     | 'get'
+    | 'graces'
     | 'interruptedResends'
+    | 'isNewId'
     | 'onChanged'
     | 'onDeleted'
     | 'onFalseWill'
@@ -83,7 +87,7 @@ export interface PersistentSessionServices {
   >
   readonly isolation: Only<'isolation', 'holdsAcknowledgements'>
   readonly crashCheck: Components['crashCheck']
-  readonly earlierWills: Only<'earlierWills', 'waitsUntilMs'>
+  readonly earlierWills: Only<'earlierWills', 'isCutOff' | 'waitsUntilMs'>
   readonly progressMerge: Only<'progressMerge', 'holds' | 'openSession'>
   readonly sessionOperations: Only<'sessionOperations', 'add' | 'committed' | 'positionAt'>
   readonly admission: Components['admission']

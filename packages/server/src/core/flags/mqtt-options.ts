@@ -67,7 +67,7 @@ export const mqttOptions = defineOptions({
     env: 'JWP_MQTT_WILL_GRACE',
     group: groups.clients,
     core: 'timing.willGraceMs',
-    help: "How long a lost server's MQTT clients have to reconnect before their wills are published",
+    help: 'How long the MQTT clients of a lost, drained or stopped server have to reconnect before their wills are published',
     raise: 'wills of clients that died with their server come later',
     lower: 'shorter partitions publish the wills of living clients',
   },

@@ -1,6 +1,6 @@
 /**
  * Checks that a will is published once if its connection ends without DISCONNECT, and before anything that the client
- * publishes afterwards.
+ * publishes afterwards. A client that its server sends away gets no will if it returns within the grace period.
  *
  * A subscriber may get the will of a live connection only after a partition longer than three grace periods, and only
  * if one of the two clients was on the side that loses the merge. If a single server was cut off from several others,
@@ -9,7 +9,7 @@
  * A CONNECT that was sent and abandoned while its server was paused must not reach the log, where it would cause a
  * session takeover.
  */
-import type { ServerEvent } from '@jwp/server/core'
+import type { mqtt, ServerEvent } from '@jwp/server/core'
 import { partitionOf, partitionsOf } from '../faults/partitions.js'
 import type { Observer } from '../observers.js'
 import type { MqttClient, MqttConnection } from '../processes/mqtt/mqtt-client.js'
@@ -19,6 +19,7 @@ import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import { countsOf } from './mqtt-delivery.js'
 import { grantedQos } from './mqtt-excuses.js'
+import { MqttReturns } from './mqtt-returns.js'
 
 /** A CONNECT is replicated to every server within this time. */
 const loggedWithinMs = 1_000
@@ -39,6 +40,16 @@ export class MqttWills extends Checker implements Observer {
   /** The time of each server's last turn, used to detect pauses. */
   readonly #turnMs = new Map<ServerProcess, number>()
   readonly #pauses: { readonly server: ServerProcess; readonly fromMs: number; readonly toMs: number }[] = []
+
+  readonly #returns = new MqttReturns()
+
+  serverSendsMqtt(server: ServerProcess, packets: readonly mqtt.ServerPacket[]): void {
+    this.#returns.serverSends(server, packets, this.world.queue.nowMs)
+  }
+
+  mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void {
+    this.#returns.clientReceives(client, packet, this.world.queue.nowMs)
+  }
 
   serverTurnEnded(server: ServerProcess): void {
     const toMs = this.world.queue.nowMs
@@ -73,6 +84,7 @@ export class MqttWills extends Checker implements Observer {
     for (const owner of mqttClients.filter(hasDistinctWills))
       for (const reader of mqttClients) {
         this.#judgeDue(owner, reader)
+        this.#judgeReturns(owner, reader)
         for (const connection of owner.connections) {
           const { endedBy = 'cluster', will, server, atMs, isAccepted } = connection
           const seen = reader.inbound.arrived.filter(({ text }) => text === will)
@@ -160,6 +172,47 @@ export class MqttWills extends Checker implements Observer {
     return new Set(homes.filter((host) => host !== lone)).size > 1 ? lone : undefined
   }
 
+  #judgeReturns(owner: MqttClient, reader: MqttClient): void {
+    const guarantee = 'no will of a client that is sent away and returns'
+    // With a new id and a new will, nothing shows that it is the same client.
+    if (owner.plan.changesId === true) return
+    for (const connection of owner.connections) {
+      if (!this.#returns.isInTime(owner, connection)) continue
+      if (!this.run.coverage.of(guarantee, 'wills').checksUnless(this.#returnExcuse(owner, connection)))
+        continue
+      if (reader.inbound.arrived.some(({ text }) => text === connection.will))
+        this.accuse(guarantee, `${reader.plan.name} got the ${connection.will}`)
+    }
+  }
+
+  /** The next server may not learn in time why the connection has ended. */
+  #returnExcuse(owner: MqttClient, connection: MqttConnection): string | undefined {
+    const { server, atMs } = connection
+    const returnedMs = this.#returns.returnedMs(owner, connection)
+    const fork = this.run.forks.during(this.elapsedAt(atMs), this.elapsedAt(returnedMs) + loggedWithinMs)
+    if (fork !== undefined) return fork.excuse
+    if (!server.isAlive && server.stop === undefined) return 'the end may have died with its server'
+    const isOnlyHarm = this.world.plan.faults.length === 1
+    return !isOnlyHarm && this.#mayHoldUpLog() ? 'a fault may have delayed the end in the log' : undefined
+  }
+
+  /** Whether the plan has a fault that can keep a live server's entries from the log for a while. */
+  #mayHoldUpLog(): boolean {
+    return this.world.plan.faults.some(({ kind }) => !['drain', 'leave', 'restart', 'mqtt'].includes(kind))
+  }
+
+  /** Whether the client's next connection may have withdrawn this will. */
+  #mayBeWithdrawn(owner: MqttClient, connection: MqttConnection): boolean {
+    if (owner.plan.changesId === true) return false
+    if (this.#returns.mayBeInTime(owner, connection, this.#mayHoldUpLog())) return true
+    // In strict mode, a lost server that is silent is taken to have sent its clients away.
+    const { minInSync, faults } = this.world.plan
+    const maySilence = faults.some(
+      ({ kind }) => !['crash', 'drain', 'leave', 'restart', 'mqtt'].includes(kind),
+    )
+    return minInSync !== undefined && maySilence && this.#returns.returnedMs(owner, connection) < Infinity
+  }
+
   #judgeDue(owner: MqttClient, reader: MqttClient): void {
     const { name } = reader.plan
     const qos = grantedQos(reader, `wills/${owner.plan.name}`)
@@ -167,7 +220,8 @@ export class MqttWills extends Checker implements Observer {
     const counts = countsOf(reader.inbound.delivered)
     const texts = reader.inbound.arrived.map(({ text }) => text)
     const isDelayed = owner.plan.willDelaySeconds !== 0
-    for (const [k, { will, isAccepted, endedBy, atMs }] of owner.connections.entries()) {
+    for (const [k, connection] of owner.connections.entries()) {
+      const { will, isAccepted, endedBy, atMs } = connection
       const count = counts.get(will) ?? 0
       const arrivedMs = reader.inbound.arrived.findLast(({ text }) => text === will)?.atMs ?? Infinity
       // While the log has diverged, both sides may publish the same will, or one may not know of it, so skip the check
@@ -183,6 +237,11 @@ export class MqttWills extends Checker implements Observer {
       // Resuming the session may cancel a delayed will.
       if (isDelayed && k < owner.connections.length - 1) continue
       if (!reader.isAlive || atMs <= (reader.subscribedAtMs ?? Infinity)) continue
+      const excuse =
+        count === 0 && this.#mayBeWithdrawn(owner, connection)
+          ? 'its client was sent away and returned'
+          : undefined
+      if (!this.run.coverage.of('a will that is due arrives', 'wills').checksUnless(excuse)) continue
       this.judged.due++
       if (count === 0) this.accuse('a will is published once', `${name} never got the ${will}`)
       if (owner.plan.publishes?.text !== undefined) continue

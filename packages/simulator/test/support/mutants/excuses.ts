@@ -187,8 +187,8 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   {
     title: "a reconnect does not publish the previous connection's will, after logs have diverged",
     file: 'server/dist/core/protocols/mqtt/connecting.js',
-    from: 'will.dueAt !== undefined',
-    to: 'false',
+    from: 'will.dueAt === undefined',
+    to: 'true',
     breaks: 'a will is published once',
   },
   {

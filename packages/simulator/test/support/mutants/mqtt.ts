@@ -121,9 +121,17 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: a reconnection does not publish the old will',
     file: 'server/dist/core/protocols/mqtt/connecting.js',
-    from: 'will.dueAt !== undefined',
-    to: 'false',
+    from: 'will.dueAt === undefined',
+    to: 'true',
     in: 'mqtt',
+  },
+  {
+    title: 'MQTT: a drain publishes the wills of clients that return',
+    file: 'server/dist/core/protocols/mqtt/connection.js',
+    from: '!isSentAway(reason)',
+    to: 'true',
+    breaks: 'no will of a client that is sent away and returns',
+    in: 'its plan',
   },
   {
     title: 'MQTT: a session forgets a subscription that still has a backlog',

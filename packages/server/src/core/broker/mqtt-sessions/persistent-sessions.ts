@@ -39,10 +39,12 @@ import {
   type OperationOf,
   type SessionRow,
   type SubscriptionRow,
+  type WillRow,
 } from './rows.js'
 import { SessionRows } from './session-rows.js'
 import { SupersededConnections } from './superseded-connections.js'
 import { UnannouncedSessions } from './unannounced-sessions.js'
+import { isSentAway, WillGraces } from './will-graces.js'
 
 export interface PersistentSessionsNeeds
   extends Pick<Shared, 'options' | 'platform' | 'time'>, Pick<ReplicationServices, 'clusterLevel' | 'log'> {
@@ -74,6 +76,7 @@ export class PersistentSessions extends SessionRows {
   readonly voids = new Voids()
   readonly unannounced = new UnannouncedSessions()
   readonly interruptedResends = new InterruptedResends()
+  readonly graces: WillGraces
   readonly #superseded: SupersededConnections | undefined
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
@@ -82,8 +85,8 @@ export class PersistentSessions extends SessionRows {
    * Called when another connection takes over a session, or its connection ends. Called without a key after a snapshot.
    */
   onChanged: (key?: string) => void = () => undefined
-  /** Called when a connection with a will begins a session under a client id that had none. */
-  onNewWill: (key: string, topic: string) => void = () => undefined
+  /** Called when a connection with a will begins a session under a client id that `isNewId`. */
+  onNewWill: (key: string, topic: string, at: Timestamp) => void = () => undefined
   /** Called when an operator deletes the session of a connection. */
   onDeleted: (key: string, stamp: number) => void = () => undefined
   /** Called when the root ends a connection of a server that is gone. */
@@ -93,6 +96,7 @@ export class PersistentSessions extends SessionRows {
 
   constructor(private readonly needs: PersistentSessionsNeeds) {
     super()
+    this.graces = new WillGraces(needs, (key) => this.sessions.get(key))
     this.#superseded = needs.options.strict && new SupersededConnections(needs.platform)
   }
 
@@ -115,6 +119,13 @@ export class PersistentSessions extends SessionRows {
    */
   endedMs(key: string): number | undefined {
     return this.#endedMs.get(key)
+  }
+
+  /** Whether this client id has no session, and has not left a will when it was sent away. */
+  isNewId(key: string): boolean {
+    const hasGrace = ([stamp, will]: [string, WillRow]): boolean =>
+      this.graces.sinceMs(key, Number(stamp), will) !== undefined
+    return !this.sessions.has(key) && !this.all(key, 'will').some(hasGrace)
   }
 
   *pendingOf(key: string): Generator<PendingFilter> {
@@ -246,6 +257,11 @@ export class PersistentSessions extends SessionRows {
     if (operation.does === 'end') this.superseded?.ended(entry.publisher, key, stamp)
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['will', stamp], undefined)
     const row = this.sessions.get(key)
+    if (operation.does === 'end' && isSentAway(operation.reason)) {
+      // The client's next connection may have been logged first.
+      const will = this.get(key, 'will', stamp)
+      if (will?.dueAt !== undefined && row?.stamp !== stamp) this.graces.ended(will, operation.reason)
+    }
     if (row === undefined) return
     const isHolder =
       'isAgain' in operation && operation.isAgain === true ? row.stamp <= stamp : row.stamp === stamp
@@ -310,10 +326,13 @@ export class PersistentSessions extends SessionRows {
     // Ignore an outdated connect that was appended to the log again when a partition healed.
     if (before !== undefined && before.stamp >= stamp) return
     const wasConnected = before !== undefined && before.endedAt === undefined
+    const isNewId = this.isNewId(key)
     const resumed = isClean || before?.expiryMs === 0 ? undefined : before
     for (const [its, row] of this.all(key, 'will')) {
       const isDue = resumed === undefined || row.delayMs === 0 || (row.dueAt ?? Infinity) <= entry.timestamp
-      this.set(index, key, ['will', its], isDue ? { ...row, dueAt: entry.timestamp } : undefined)
+      const due = isDue ? { ...row, dueAt: entry.timestamp } : undefined
+      if (due !== undefined) this.graces.replaced(key, Number(its), row, due)
+      this.set(index, key, ['will', its], due)
     }
     if (resumed === undefined)
       this.deleteAll(index, key, 'progress', 'moved', 'subscription', 'former', 'receipt')
@@ -337,7 +356,7 @@ export class PersistentSessions extends SessionRows {
     })
     if (resumed === undefined && expiryMs > 0) this.unannounced.began(key, stamp)
     if (will !== undefined) this.set(index, key, ['will', stamp], will)
-    if (will !== undefined && before === undefined) this.onNewWill(key, will.topic)
+    if (will !== undefined && isNewId) this.onNewWill(key, will.topic, entry.timestamp)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['progress'], { mark: index, acknowledged: [], assigned: [] })
     if (wasConnected && before.home !== entry.publisher) this.superseded?.add(key, before)
@@ -476,7 +495,11 @@ export class PersistentSessions extends SessionRows {
   ): void {
     const will = this.get(key, 'will', row.stamp)
     const dueAt = timestamp + Math.min(will?.delayMs ?? 0, row.expiryMs) * ticksPerMs
-    if (will !== undefined) this.set(index, key, ['will', row.stamp], { ...will, dueAt })
+    if (will !== undefined) {
+      const due = { ...will, dueAt }
+      this.graces.ended(due, reason)
+      this.set(index, key, ['will', row.stamp], due)
+    }
     this.#endedMs.set(key, this.needs.time.nowMs)
     this.#detach(index, key)
     if (row.expiryMs === 0) this.#delete(index, key)

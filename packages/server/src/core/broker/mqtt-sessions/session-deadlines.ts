@@ -7,7 +7,7 @@ import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { Shared } from '../../base/shared.js'
 import type { ReplicationServices } from '../../replication/services.js'
 import type { Directory } from '../accounts/directory.js'
-import type { EarlierWills } from './earlier-wills.js'
+import type { EarlierWills, WillOutcome } from './earlier-wills.js'
 import type { Isolation } from './isolation.js'
 import { noWait, type OperationBatcher, type PendingEntry } from './operation-batcher.js'
 import type { PersistentSessions } from './persistent-sessions.js'
@@ -23,12 +23,21 @@ export type SessionDeadlinesNeeds = Pick<Shared, 'options' | 'self' | 'time'> &
     readonly directory: Pick<Directory, 'banOf' | 'freedAt' | 'isFree'>
     readonly persistent: Pick<
       PersistentSessions,
-      'all' | 'endedMs' | 'get' | 'keys' | 'onLifecycle' | 'pendingOf' | 'rows' | 'sessions' | 'takenBy'
+      | 'all'
+      | 'endedMs'
+      | 'get'
+      | 'graces'
+      | 'keys'
+      | 'onLifecycle'
+      | 'pendingOf'
+      | 'rows'
+      | 'sessions'
+      | 'takenBy'
     >
     readonly sessionOperations: Pick<OperationBatcher<Operation>, 'add' | 'committed' | 'flush'>
     readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
     readonly isolation: Pick<Isolation, 'isSilent'>
-    readonly earlierWills: Pick<EarlierWills, 'isAnyWaiting' | 'superseded'>
+    readonly earlierWills: Pick<EarlierWills, 'isAnyWaiting' | 'succeeded' | 'superseded'>
     readonly publishing: { publishWill(will: WillRow): PendingEntry }
   }
 
@@ -155,6 +164,7 @@ export class SessionDeadlines {
     this.#checksAll ||= [...lost].some((server) => !this.#lost.has(server))
     this.#lost = lost
     const superseded = this.#superseded(self)
+    const succeeded = this.#succeeded()
     for (const key of this.#nextStep()) {
       const row = persistent.sessions.get(key)
       if (row !== undefined && this.#owners.isAbandoned(key, row)) {
@@ -185,11 +195,16 @@ export class SessionDeadlines {
       for (const [stamp, will] of persistent.all(key, 'will')) {
         const username = will.author?.username ?? persistent.takenBy(key)!.owner
         const waitMs = row?.previous === Number(stamp) && row.previous !== row.stamp ? overtakenMs : 0
+        const graceEndsMs = succeeded.has(will)
+          ? -Infinity
+          : persistent.graces.endsMs(key, Number(stamp), will)
         if (isBanned(username) || directory.isFree(username))
           this.#end(key, Number(stamp), row?.expiryMs, isBanned(username) ? 'banned' : undefined)
+        else if (succeeded.get(will) === 'withdraw')
+          this.#log({ does: 'end', key, stamp: Number(stamp), expiryMs: 0, keepsWill: false })
         else if (
           will.dueAt !== undefined &&
-          this.#isDue(this.#deadlines.of(will, will.dueAt) + waitMs, key)
+          this.#isDue(Math.max(this.#deadlines.of(will, will.dueAt) + waitMs, graceEndsMs), key)
         ) {
           this.#changed.add(key)
           this.#logged++
@@ -210,6 +225,17 @@ export class SessionDeadlines {
     const keys = new Set(earlierWills.superseded(gone <= children.treeSize()))
     for (const key of keys) this.#changed.add(key)
     return keys
+  }
+
+  /** The wills whose grace period ends early, because their client seems to have returned under another id. */
+  #succeeded(): Map<WillRow, WillOutcome> {
+    const outcomes = new Map<WillRow, WillOutcome>()
+    if (!this.needs.earlierWills.isAnyWaiting) return outcomes
+    for (const [{ key, will }, outcome] of this.needs.earlierWills.succeeded()) {
+      this.#changed.add(key)
+      outcomes.set(will, outcome)
+    }
+    return outcomes
   }
 
   *#nextStep(): Generator<string> {

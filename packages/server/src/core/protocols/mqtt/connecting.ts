@@ -1,9 +1,9 @@
 /**
  * The steps from login to CONNACK: logs the connection, waits for the session's previous connection to end, and
- * publishes that connection's will.
+ * publishes or withdraws that connection's will.
  */
 import { asServerId } from '@jwp/protocol'
-import { noWait, sessionKeyOf, type Holder, type WillRow } from '../../broker/services.js'
+import { noWait, sessionKeyOf, type Holder, type SessionRow, type WillRow } from '../../broker/services.js'
 import type { ClientState, Member } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type Connect } from './packets.js'
@@ -36,11 +36,13 @@ export class Connecting implements Holder {
   #pending = noWait
   #loggedMs = Infinity
   /** The session's latest connection when this one was logged. */
-  #earlier: { readonly stamp: number; readonly home: string } | undefined
+  #earlier: SessionRow | undefined
   #lossTest: (() => boolean | undefined) | undefined
   private readonly member: Member
   readonly #isNewId: boolean
   #waitsSinceMs: number | undefined
+  /** The earlier connections whose wills are withdrawn when this one is accepted. */
+  #withdrawn: number[] | undefined
   #step: 'logging' | 'handover' | 'wills' = 'logging'
 
   constructor(
@@ -51,7 +53,7 @@ export class Connecting implements Holder {
   ) {
     const member = (this.member = client.member!)
     this.key = sessionKeyOf(needs.platform, member, clientId)
-    this.#isNewId = !needs.persistent.sessions.has(this.key)
+    this.#isNewId = needs.persistent.isNewId(this.key)
     this.expiryMs = Math.min(1_000 * packet.sessionExpirySeconds, needs.options.limits.backlogMs)
   }
 
@@ -127,20 +129,58 @@ export class Connecting implements Holder {
       this.#log(true)
     } else {
       this.#step = 'wills'
-      // Publish pending wills first, so that an "offline" will cannot overwrite what this connection publishes.
-      for (const [, will] of persistent.all(this.key, 'will'))
-        if (will.dueAt !== undefined) this.#pending = this.needs.publishing.publishWill(will)
+      this.#settleWills()
     }
     return (
       this.#step === 'wills' && this.#pending.n <= sessionOperations.committed && this.#followsEarlierWills()
     )
   }
 
-  /** Whether the server of the session's previous connection may still log that connection's final progress. */
-  #mayHandOver(previous: number | undefined): boolean {
-    if (previous === undefined) return false
+  /** Call with CONNACK. Until then the earlier wills must stay, since this connection would leave none. */
+  accepted(): void {
+    const { key } = this
+    for (const stamp of this.#withdrawn ?? [])
+      this.needs.sessionOperations.add({ does: 'end', key, stamp, expiryMs: 0, keepsWill: false })
+    this.#withdrawn = undefined
+  }
+
+  /**
+   * Publishes the pending wills, so that an "offline" will cannot overwrite what this connection publishes. A client
+   * that was sent away and has returned in time gets none.
+   */
+  #settleWills(): void {
+    const { earlierWills, persistent, publishing } = this.needs
     const earlier = this.#earlier
-    return earlier?.stamp !== previous || !this.needs.crashCheck.hasCrashed(asServerId(earlier.home))
+    this.#withdrawn = undefined
+    for (const [its, will] of persistent.all(this.key, 'will')) {
+      if (will.dueAt === undefined) continue
+      const stamp = Number(its)
+      const wasOpen = earlier?.stamp === stamp && earlier.endedAt === undefined
+      const isInTime = this.client.openedMs < persistent.graces.endsMs(this.key, stamp, will)
+      if (isInTime || (wasOpen && earlierWills.isCutOff(earlier.home))) (this.#withdrawn ??= []).push(stamp)
+      else this.#pending = publishing.publishWill(will)
+    }
+  }
+
+  /**
+   * Whether the server of the session's previous connection may still log that connection's final progress, or that it
+   * has sent the client away.
+   */
+  #mayHandOver(previous: number | undefined): boolean {
+    const earlier = this.#earlier
+    const awaited = previous ?? this.#withUndecidedWill()
+    if (awaited === undefined) return false
+    return earlier?.stamp !== awaited || !this.needs.crashCheck.hasCrashed(asServerId(earlier.home))
+  }
+
+  /** The connection that this one has taken over, if its server has neither published its will nor deferred it. */
+  #withUndecidedWill(): number | undefined {
+    const { persistent } = this.needs
+    if (this.#earlier === undefined || this.#earlier.endedAt !== undefined) return undefined
+    const { stamp } = this.#earlier
+    const will = persistent.get(this.key, 'will', stamp)
+    const isUndecided = will?.delayMs === 0 && persistent.graces.sinceMs(this.key, stamp, will) === undefined
+    return isUndecided ? stamp : undefined
   }
 
   /** Whether the wills that this client may have left under another client id have been published. */

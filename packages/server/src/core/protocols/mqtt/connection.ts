@@ -1,6 +1,6 @@
 /** The state machine of one MQTT connection: CONNECT, the packets of a session, and its end. */
 import { anonymous, type RefusalCode } from '@jwp/protocol'
-import { heapCosts, textBytes, type PendingEntry } from '../../broker/services.js'
+import { heapCosts, isSentAway, textBytes, type PendingEntry } from '../../broker/services.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import type { ClientView } from '../../broker/common/client-view.js'
@@ -347,7 +347,9 @@ export class Connection implements Requester {
     // A client that never got CONNACK has no will yet.
     const keepsWill = this.#keepsWill && this.session !== undefined
     this.session?.end()
-    if (keepsWill && will !== undefined && Math.min(will.delayMs, expiryMs) === 0)
+    const reason = reasonOf(departure)
+    // The root publishes a delayed will, and that of a client which is sent away and does not return.
+    if (keepsWill && will !== undefined && Math.min(will.delayMs, expiryMs) === 0 && !isSentAway(reason))
       this.needs.publishing.publishWill(will)
     sessionOperations.add({
       does: 'end',
@@ -355,7 +357,7 @@ export class Connection implements Requester {
       stamp,
       expiryMs,
       keepsWill,
-      reason: reasonOf(departure),
+      reason,
       ...(this.#isUnanswered && { isUnanswered: true }),
     })
   }
@@ -517,6 +519,7 @@ export class Connection implements Requester {
     this.client.holds = connecting
     this.needs.connectionLog.accepted(this.client)
     this.ownership!.accepted()
+    connecting.accepted()
     this.#receiving = new Receiving(this.needs, connecting, this.client, packet.version)
     this.session = new Session(this.needs, this.client, connecting, packet, stored)
     this.#enter('connected')
