@@ -100,6 +100,7 @@ import { Draining } from './placement/draining.js'
 import { IdleShutdown } from './placement/idle-shutdown.js'
 import { Loads } from './placement/loads.js'
 import { Movable } from './placement/movable.js'
+import { OutageDisconnects } from './placement/outage-disconnects.js'
 import { Provisioning } from './placement/provisioning.js'
 import { ServerList } from './placement/server-list.js'
 import { StartPermits } from './placement/start-permits.js'
@@ -288,6 +289,7 @@ export class Components extends withFields<Surroundings>() {
   readonly provisioning: Provisioning = new Provisioning(this)
   readonly drainTargets: DrainTargets = new DrainTargets(this)
   readonly draining: Draining = new Draining(this)
+  readonly outageDisconnects: OutageDisconnects = new OutageDisconnects(this)
   readonly idleEnd: IdleShutdown = new IdleShutdown(this)
 
   // Logins, registration and password changes.

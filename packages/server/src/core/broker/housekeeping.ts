@@ -9,6 +9,7 @@ import type { Capacity } from './placement/capacity.js'
 import type { Draining } from './placement/draining.js'
 import type { IdleShutdown } from './placement/idle-shutdown.js'
 import type { Loads } from './placement/loads.js'
+import type { OutageDisconnects } from './placement/outage-disconnects.js'
 import type { Provisioning } from './placement/provisioning.js'
 import type { ServerList } from './placement/server-list.js'
 import type { ClientsTopic } from './publishing/clients-topic.js'
@@ -17,18 +18,17 @@ import type { Copier } from './history/copying/copier.js'
 import type { Pages } from './delivery/pages.js'
 import type { MembershipSweep } from './presence/membership-sweep.js'
 import type { RoomMembers } from './rooms/room-members.js'
-import type { Sessions } from './sessions/sessions.js'
 import type { Takeovers } from './sessions/takeovers.js'
 
-export interface HousekeepingNeeds extends Pick<ReplicationServices, 'role' | 'mode'> {
+export interface HousekeepingNeeds extends Pick<ReplicationServices, 'role'> {
   readonly balance: Pick<Balance, 'advance' | 'isAtRest'>
   readonly capacity: Pick<Capacity, 'advance' | 'waitingCount'>
   readonly draining: Pick<Draining, 'advance'>
   readonly idleEnd: Pick<IdleShutdown, 'advance' | 'isOn'>
   readonly loads: Pick<Loads, 'isReady' | 'tick'>
+  readonly outageDisconnects: Pick<OutageDisconnects, 'advance'>
   readonly provisioning: Pick<Provisioning, 'advance'>
   readonly serverList: Pick<ServerList, 'advance'>
-  readonly sessions: Pick<Sessions, 'all' | 'close'>
   readonly takeovers: Pick<Takeovers, 'flush' | 'hasPending'>
   readonly eventsTopic: Pick<EventsTopic, 'flush' | 'hasMore'>
   readonly clientsTopic: Pick<ClientsTopic, 'flush' | 'hasMore'>
@@ -66,25 +66,13 @@ export class Housekeeping {
   afterTraffic(): void {
     const { pages, serverList, balance, draining, loads, sweep, idleEnd } = this.needs
     pages.flush()
-    this.#closeIfStalled()
+    this.needs.outageDisconnects.advance()
     serverList.advance()
     balance.advance()
     draining.advance()
     loads.tick()
     sweep.flush()
     idleEnd.advance()
-  }
-
-  /**
-   * In strict mode, disconnects the clients while this server cannot commit. No better server is known, so they are not
-   * redirected.
-   */
-  #closeIfStalled(): void {
-    const { sessions } = this.needs
-    const { strict } = this.needs.mode
-    if (strict?.availability.service !== 'off') return
-    for (const client of [...sessions.all()])
-      if (client.member !== undefined) sessions.close(client, { reason: 'server-unavailable' })
   }
 
   /** Whether some work arrived too late to be published in this turn. */

@@ -22,6 +22,7 @@ export { isSentAway } from './mqtt-sessions/will-graces.js'
 export { heapCosts, textBytes } from './quotas/heap-costs.js'
 export { fairAllowance } from './quotas/quota.js'
 export { Usage } from './quotas/usage.js'
+export { closeInSteps } from './sessions/close-in-steps.js'
 
 type Only<Name extends keyof Components, Member extends keyof Components[Name]> = Pick<
   Components[Name],

@@ -23,8 +23,17 @@ test('a graceful shutdown closes many clients over several event-loop turns, and
     lone.nowMs += 1_500
   }
   const closed = turns.map((types) => types.filter((type) => type === 'close-client').length)
-  t.deepEqual(closed, [512, 512, 76])
+  t.deepEqual(closed, [200, 200, 200, 200, 200, 100])
   t.true(turns.at(-1)!.includes('stop'))
+})
+
+test('a graceful shutdown also closes connections that have not logged in over several turns', (t) => {
+  const lone = new LoneCore()
+  for (let k = 0; k < count; k++) lone.open()
+  const effects = (['leave', 'turn-ended'] as const).flatMap((type) => [
+    ...lone.core.handle({ type }, lone.nowMs),
+  ])
+  t.is(effects.filter(({ type }) => type === 'close-client').length, 240)
 })
 
 test('idle clients are each sent the current log position once, in staggered batches, before they would ping the server', (t) => {

@@ -41,7 +41,7 @@ export const placementMutants: readonly Mutant[] = [
   {
     title: 'a server that is being drained keeps its clients',
     file: 'server/dist/core/broker/placement/draining.js',
-    from: 'redirect(this.needs, client, slots[at]);',
+    from: 'redirect(this.needs, client, slots.shift())',
     to: '{}',
     in: 'processes',
   },

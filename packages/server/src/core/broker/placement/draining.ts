@@ -4,11 +4,13 @@
  * even when drained. A server whose disk has stalled drains without a request, but only while that disk is slow. In
  * strict mode, a drain is done only while the other servers can commit without this one.
  */
+import type { Address } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
 import type { Shared } from '../../base/shared.js'
 import type { ReplicationServices } from '../../replication/services.js'
 import type { ClientOutput } from '../common/client-outbox.js'
 import type { ClientState } from '../common/client-state.js'
+import { closeInSteps } from '../sessions/close-in-steps.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Movable } from './movable.js'
 import { redirect, type RedirectingNeeds } from './redirecting.js'
@@ -16,8 +18,8 @@ import type { DrainTargets } from './drain-targets.js'
 import type { Copier } from '../history/copying/copier.js'
 import type { Loads } from './loads.js'
 
-export type DrainingNeeds = Pick<Shared, 'time'> &
-  Pick<ReplicationServices, 'childHandover' | 'children' | 'diskWatch' | 'membership' | 'role' | 'mode'> &
+export type DrainingNeeds = Pick<Shared, 'time' | 'turnBudget'> &
+  Pick<ReplicationServices, 'childHandover' | 'children' | 'diskWatch' | 'membership' | 'mode' | 'role'> &
   RedirectingNeeds & {
     readonly outbox: Pick<ClientOutput, 'adapter' | 'push' | 'report'>
     readonly sessions: Pick<Sessions, 'all' | 'close' | 'count'>
@@ -64,6 +66,8 @@ export class Draining {
   #isDone = false
   /** Why the last round moved no client. */
   #whyBlocked: string | undefined
+  /** The unused slots of a round that takes several turns. */
+  #slots: Address[] | undefined
   /** The slots of the last round that no redirected client has taken. */
   #spareSlots = 0
   #spareUntilMs = 0
@@ -120,7 +124,8 @@ export class Draining {
     childHandover.advance()
     this.#checkIfDue()
     if (role.isOrphan) return this.#stopAsking()
-    if (this.#isAsking) this.#redirectClients()
+    if (this.#slots !== undefined) this.#fill(this.#slots)
+    else if (this.#isAsking) this.#redirectClients()
     else this.#startRound()
   }
 
@@ -130,7 +135,7 @@ export class Draining {
 
   /**
    * How many clients that cannot be redirected may be disconnected. Without capacity elsewhere they would only come
-   * back, and each disconnect would publish a will.
+   * back.
    */
   takeSpareSlots(): number {
     const slots = this.#isMoving && this.needs.time.nowMs <= this.#spareUntilMs ? this.#spareSlots : 0
@@ -260,17 +265,26 @@ export class Draining {
         : drainTargets.answeredCount > 0
           ? 'no other server has capacity for the remaining clients'
           : 'no other server is reachable'
-    const moving = this.#ready().slice(0, slots.length)
-    for (const [at, client] of moving.entries()) redirect(this.needs, client, slots[at]!)
-    this.#spareSlots = slots.length - moving.length
-    this.#spareUntilMs = time.nowMs + spareForMs
-    if (slots.length > 0) this.#closeIdlePublishers()
+    this.#spareSlots = 0
+    if (slots.length > 0) this.#fill([...slots])
   }
 
+  #fill(slots: Address[]): void {
+    const { time, turnBudget } = this.needs
+    const moving = this.#ready().slice(0, slots.length)
+    const isDone = closeInSteps(turnBudget, moving, (client) => redirect(this.needs, client, slots.shift()!))
+    this.#slots = isDone ? undefined : slots
+    if (!isDone) return
+    this.#spareSlots = slots.length
+    this.#spareUntilMs = time.nowMs + spareForMs
+    this.#closeIdlePublishers()
+  }
+
+  /** Those for which the budget does not suffice wait for the next round. */
   #closeIdlePublishers(): void {
-    const { movable, sessions } = this.needs
-    for (const client of this.#members())
-      if (movable.isIdlePublisher(client)) sessions.close(client, { reason: 'server-shutdown' })
+    const { movable, sessions, turnBudget } = this.needs
+    const idle = this.#members().filter((client) => movable.isIdlePublisher(client))
+    closeInSteps(turnBudget, idle, (client) => sessions.close(client, { reason: 'server-shutdown' }))
   }
 
   /**
@@ -290,6 +304,7 @@ export class Draining {
   #stopAsking(): void {
     if (this.#isAsking) this.needs.drainTargets.end()
     this.#isAsking = false
+    this.#slots = undefined
   }
 
   #noteDone(isDone: boolean): void {

@@ -2,12 +2,13 @@
 import type { Address } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
 import type { PresenceTracker } from '../presence/presence-tracker.js'
+import { closeInSteps } from '../sessions/close-in-steps.js'
 import type { Sessions } from '../sessions/sessions.js'
 import type { Capacity } from './capacity.js'
 import { redirect, type RedirectingNeeds } from './redirecting.js'
 import type { DrainTargets } from './drain-targets.js'
 
-export type ShutdownNeeds = Pick<Shared, 'time'> &
+export type ShutdownNeeds = Pick<Shared, 'time' | 'turnBudget'> &
   RedirectingNeeds & {
     readonly sessions: Pick<Sessions, 'all' | 'close' | 'count'>
     readonly tracker: Pick<PresenceTracker, 'isAnyEnding'>
@@ -22,9 +23,6 @@ interface Closing {
   /** The server for the next client, if there is one. */
   readonly take: () => Address | undefined
 }
-
-/** Closing thousands of connections in one turn would stall the server past its heartbeat timeout. */
-const maxClosedPerTurn = 512
 
 export class Shutdown {
   closingMs = 0
@@ -45,29 +43,30 @@ export class Shutdown {
   }
 
   begin(): void {
-    const { capacity, sessions, drainTargets } = this.needs
+    const { capacity, sessions, drainTargets, turnBudget } = this.needs
     capacity.close()
-    for (const client of [...sessions.all()]) if (client.member === undefined) sessions.close(client)
-    drainTargets.ask(sessions.count)
+    const strangers = [...sessions.all()].filter(({ member }) => member === undefined)
+    const loggedIn = sessions.count - strangers.length
+    // `advance` closes those that are left.
+    closeInSteps(turnBudget, strangers, (client) => sessions.close(client))
+    drainTargets.ask(loggedIn)
     this.#hasClients = true
   }
 
   /** @returns whether all clients are gone */
   advance(): boolean {
-    const { sessions, time } = this.needs
+    const { sessions, time, turnBudget } = this.needs
     if (!this.#hasClients) return true
     this.#closing ??= this.#beginClosing()
     if (this.#closing === undefined) return false
     this.closingMs = time.nowMs - this.#closing.sinceMs
-    let closed = 0
-    for (const client of sessions.all()) {
-      if (closed++ === maxClosedPerTurn) return false
-      const target = client.member === undefined ? undefined : this.#closing.take()
+    const { take } = this.#closing
+    this.#hasClients = !closeInSteps(turnBudget, sessions.all(), (client) => {
+      const target = client.member === undefined ? undefined : take()
       if (target !== undefined) redirect(this.needs, client, target)
       else sessions.close(client, { reason: 'server-shutdown' })
-    }
-    this.#hasClients = false
-    return true
+    })
+    return !this.#hasClients
   }
 
   nextDeadlineMs(): number | undefined {

@@ -3,12 +3,14 @@
  */
 import { unavailable } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
+import type { ClientState } from '../common/client-state.js'
+import { closeInSteps } from './close-in-steps.js'
 import type { Decisions } from './decisions.js'
 import type { ReadFlow } from './read-flow.js'
 import type { Sessions } from './sessions.js'
 import { connectionsIn } from '../quotas/quotas.js'
 
-export interface IdleConnectionsNeeds extends Pick<Shared, 'options' | 'time'> {
+export interface IdleConnectionsNeeds extends Pick<Shared, 'options' | 'time' | 'turnBudget'> {
   readonly sessions: Pick<Sessions, 'all' | 'refuse' | 'count'>
   readonly decisions: Pick<Decisions, 'of'>
   readonly readFlow: Pick<ReadFlow, 'isPaused'>
@@ -24,15 +26,20 @@ export class IdleConnections {
 
   /** Closes the oldest idle connections first. */
   tick(): void {
-    const { time, sessions, decisions, readFlow } = this.needs
+    const { time, sessions, turnBudget } = this.needs
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
-    this.#checkedMs = time.nowMs
     const why = unavailable('this server is nearly full, and this connection has not logged in')
-    for (const client of [...sessions.all()]) {
+    const refuse = (client: ClientState): void => sessions.refuse(client, 'login', why, { kind: 'login' })
+    if (closeInSteps(turnBudget, this.#surplus(), refuse)) this.#checkedMs = time.nowMs
+  }
+
+  *#surplus(): Generator<ClientState> {
+    const { time, sessions, decisions, readFlow } = this.needs
+    for (const client of sessions.all()) {
       if (!this.#isCrowded || time.nowMs - client.openedMs < logInWithinMs) return
       if (client.member !== undefined || decisions.of(client) !== undefined || readFlow.isPaused(client))
         continue
-      sessions.refuse(client, 'login', why, { kind: 'login' })
+      yield client
     }
   }
 

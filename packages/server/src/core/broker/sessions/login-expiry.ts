@@ -7,9 +7,10 @@ import type { Shared } from '../../base/shared.js'
 import type { ClientOutput } from '../common/client-outbox.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
+import { closeInSteps } from './close-in-steps.js'
 import type { Sessions } from './sessions.js'
 
-export interface LoginExpiryNeeds extends Pick<Shared, 'time'> {
+export interface LoginExpiryNeeds extends Pick<Shared, 'time' | 'turnBudget'> {
   readonly outbox: Pick<ClientOutput, 'sendToClient'>
   readonly sessions: Pick<Sessions, 'close'>
 }
@@ -35,12 +36,16 @@ export class LoginExpiry implements SessionListener {
   }
 
   tick(): void {
-    const { time, outbox, sessions } = this.needs
-    for (const client of this.#ends.takeDue(time.nowMs)) {
+    const { time, outbox, sessions, turnBudget } = this.needs
+    const due = this.#ends.takeDue(time.nowMs)
+    let closed = 0
+    closeInSteps(turnBudget, due, (client) => {
+      closed++
       const info = 'not decided: your login has ended, log in again'
       outbox.sendToClient(client.id, { type: 'refused', request: 'login', info, code: 'login-expired' })
       sessions.close(client, { reason: 'login-ended', info: 'its login has expired' })
-    }
+    })
+    for (const client of due.slice(closed)) this.begin(client)
   }
 
   nextDeadlineMs(): number | undefined {

@@ -4,7 +4,7 @@ import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { Adapter, Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch, StreamItem } from '../../broker/common/stream-event.js'
-import { Usage } from '../../broker/services.js'
+import { closeInSteps, Usage } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import type { ClientView } from '../../broker/common/client-view.js'
 import type { Departure } from '../../broker/common/session-listener.js'
@@ -63,6 +63,8 @@ export class Mqtt implements Adapter {
    */
   #isIsolated = false
   #sweptMs = 0
+  /** How many more connections the current round of a drain may close. */
+  #drainSlots = 0
   /** The connections' deadlines. Input does not update them: each is checked and rescheduled when it is due. */
   readonly #timeouts = new DeadlineQueue<Connection>()
   /** The connections that were admitted as `anonymous` under an unregistered name. */
@@ -351,7 +353,7 @@ export class Mqtt implements Adapter {
     const { nowMs } = time
     this.statistics.tick()
     this.#needs.decoding.forgetOld()
-    if (nowMs < this.#nextSweepMs) return
+    if (nowMs < this.#nextSweepMs) return this.#drain()
     // After a process stall, skip the timeouts, since clients' input may still be unread in their sockets.
     const wasLate = nowMs - this.#nextSweepMs > stallMs
     this.#sweptMs = nowMs
@@ -363,7 +365,8 @@ export class Mqtt implements Adapter {
       if (!wasLate && nowMs >= connection.timeoutMs) connection.timeOut()
       else this.#schedule(connection)
     }
-    this.#drain(draining.takeSpareSlots())
+    this.#drainSlots += draining.takeSpareSlots()
+    this.#drain()
     for (const connection of this.#active) this.#progress.note(connection)
     this.#progress.sweep()
   }
@@ -392,13 +395,14 @@ export class Mqtt implements Adapter {
     )
   }
 
-  #drain(count: number): void {
-    for (const connection of this.#connections.values()) {
-      if (count <= 0) return
-      if (!connection.isDrainable) continue
-      count--
+  #drain(): void {
+    if (this.#drainSlots === 0) return
+    const drainable = this.#connections.values().filter(({ isDrainable }) => isDrainable)
+    const isDone = closeInSteps(this.#needs.turnBudget, drainable.take(this.#drainSlots), (connection) => {
+      this.#drainSlots--
       connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })
-    }
+    })
+    if (isDone) this.#drainSlots = 0
   }
 
   #checkNames(): void {
