@@ -90,7 +90,7 @@ export const connectionAllowances: readonly Allowance[] = [
   ),
   faultAllowance(
     ['missing will'],
-    'back within the grace period, after a drain or from a server that could not commit',
+    'back within the grace period, after a drain or shutdown, or from a server that was silent or could not commit',
     ({ device, connection }, reach) =>
       reach.sendsClientsAway &&
       reach.strikes(connection) &&

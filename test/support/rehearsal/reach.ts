@@ -55,11 +55,11 @@ export class Reach {
     return ['kill', 'restart-empty'].includes(kind) || (isSilent && kind !== 'pause-host')
   }
 
-  /** Whether the server itself closes its connections, because it is drained or cannot commit. */
+  /** Whether the server itself closes its connections, or is silent, so that a strict cluster must assume that. */
   get sendsClientsAway(): boolean {
-    const { kind } = this.fault
-    if (['drain', 'pause-disk', 'full-disk'].includes(kind)) return true
-    return this.isStrict && /partition$|^isolate-host$|^pause(-host)?$/.test(kind)
+    const { kind, isSilent } = this.fault
+    if (['drain', 'restart', 'pause-disk', 'full-disk'].includes(kind)) return true
+    return this.isStrict && this.isOfOneServer && (isSilent || /partition$|^pause$/.test(kind))
   }
 
   /** How long this fault of one server may hold up commits. Only strict mode waits for etcd. */

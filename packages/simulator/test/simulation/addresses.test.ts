@@ -25,8 +25,8 @@ const clientsOf = (plan: WorldPlan): PlannedClient[] => [
   ...twinsOf(plan),
 ]
 
-// Skip the `strict-` fault mixes, because they generate the same clients as the other mixes.
-for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('strict-')) as FaultMix[]) {
+// Skip the `default-` and `strict-` fault mixes, because they generate the same clients as the other mixes.
+for (const mix of Object.keys(faultMixes).filter((name) => !/^(default|strict)-/.test(name)) as FaultMix[]) {
   test(`every client in a generated plan knows all servers (${mix})`, (t) => {
     let twins = 0
     for (let seed = 1; seed <= seedsPerMix; seed++) {

@@ -37,6 +37,7 @@ class Pair {
       listenPort: ports[k]!,
       advertisedPort: port,
       secret: 's',
+      strict: false,
       log: { stream },
     }))
     const root = await serve(t, above)

@@ -225,7 +225,7 @@ test('an invalid first message on a server link closes only that link', async (t
 })
 
 test('a server that asks to attach below its own descendant is refused', async (t) => {
-  const root = await serve(t, { secret: 'right' })
+  const root = await serve(t, { secret: 'right', strict: false })
   const child = await serveChildOf(t, root)
   const { id } = root.status()
   const asked = authenticate(address('elsewhere'), { secret: child.address.secret, mysecret: 'right', id })

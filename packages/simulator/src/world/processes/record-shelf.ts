@@ -4,7 +4,7 @@
  */
 import type { ServerEffectOf } from '@jwp/server/core'
 import { appliesTo, type ClusterRecord, type MemberId, type RecordWrite } from '@jwp/protocol/internal'
-import type { WorldParts } from '../world-parts.js'
+import type { Surroundings } from '../surroundings.js'
 
 /** The least and the most time that a request to the file takes. */
 const fileMs = [0.2, 2] as const
@@ -26,7 +26,7 @@ export class RecordShelf {
   readonly #records = new Map<string, ClusterRecord>()
 
   constructor(
-    private readonly parts: Pick<WorldParts, 'platform' | 'queue' | 'random'>,
+    private readonly parts: Surroundings,
     private readonly memberOf: (id: MemberId) => Member,
   ) {}
 

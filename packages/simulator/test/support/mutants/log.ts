@@ -128,8 +128,8 @@ export const logMutants: readonly Mutant[] = [
     title:
       "after an event-loop turn with only message traffic, a parent sets no timer for acknowledging its children's batches",
     file: 'server/dist/core/replication/create-replication.js',
-    from: '...ifStrict(components),\n    components.sequencer,\n    components.receipts,',
-    to: '...ifStrict(components), components.sequencer,',
+    from: 'strictTimers(components),\n    components.sequencer,\n    components.receipts,',
+    to: 'strictTimers(components), components.sequencer,',
     in: 'processes',
   },
   {

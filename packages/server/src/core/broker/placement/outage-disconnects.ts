@@ -1,10 +1,10 @@
 /**
- * In strict mode, disconnects the clients while this server cannot commit. No better server is known, so they are not
- * redirected.
+ * In strict mode, disconnects the clients while this server cannot commit and others may. No better server is known, so
+ * they are not redirected.
  */
 import type { Shared } from '../../base/shared.js'
 import type { ReplicationServices } from '../../replication/services.js'
-import type { ClientState } from '../common/client-state.js'
+import { isPlain, type ClientState } from '../common/client-state.js'
 import { closeInSteps } from '../sessions/close-in-steps.js'
 import type { Sessions } from '../sessions/sessions.js'
 
@@ -25,6 +25,8 @@ export class OutageDisconnects {
   }
 
   #mustClose(client: ClientState): boolean {
-    return client.member !== undefined
+    if (client.member === undefined) return false
+    // Without `--strict`, a client that would lose messages by moving waits for this server instead.
+    return this.needs.mode.strict?.clusterMode.home === undefined || !isPlain(client, client.features)
   }
 }

@@ -5,8 +5,7 @@
  * A server that restarts empty may not find its cluster, and found another. As long as it is alone, it gives that up
  * when the former cluster finds it. Its log is then merged as an unrelated one (decision 0049).
  */
-import type { Address, Position, ServerId } from '@jwp/protocol'
-import type { StrictJoin } from '@jwp/protocol/internal'
+import type { Address, Position } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
 import type { ConfiguredParent } from '../election/configured-parent.js'
 import type { Verdict } from '../election/available-election.js'
@@ -17,7 +16,6 @@ import { isBetterPosition } from '../election/position.js'
 import type { ChildHandover } from '../joining/child-handover.js'
 import type { Stranger } from '../joining/strict-joining.js'
 import type { Timers } from '../links/timers.js'
-import type { Origin, Origins } from '../merging/origins.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Deadpool } from '../tree/deadpool.js'
 import type { RoleKeeper } from '../tree/role.js'
@@ -38,7 +36,7 @@ export interface LoneServerNeeds extends Pick<Shared, 'options' | 'outbox' | 'ti
   readonly founding: Pick<Founding, 'found'>
   readonly search: Pick<ParentSearch, 'end'>
   readonly childHandover: Pick<ChildHandover, 'stepDown'>
-  readonly origins: Pick<Origins, 'senior'>
+  readonly origins: { senior(other: Stranger): 'we' | 'they' | undefined }
   readonly clusterMode: ClusterMode
   readonly arbiter: Arbiter
 }
@@ -127,19 +125,15 @@ export class LoneServer {
    * joins that cluster, in its mode, unless its own log is the older.
    * @returns why the two stay apart, if they do
    */
-  foundBy(address: Address, { id, origin, strict }: Stranger): string | undefined {
-    const { clusterMode, deadpool, role, childHandover } = this.needs
-    const whyNot = this.#whyNotYield(id, origin, strict)
-    if (whyNot !== undefined) return whyNot
+  foundBy(address: Address, stranger: Stranger): string | undefined {
+    const { clusterMode, deadpool, role, childHandover, origins } = this.needs
+    const { strict } = stranger
+    if (origins.senior(stranger) === 'we') return 'it has the data of an older cluster'
+    const whyUnfit = strict && clusterMode.whyCannotAdopt(strict)
+    if (whyUnfit !== undefined) return whyUnfit
     deadpool.met([address])
     if (strict === undefined) clusterMode.becomeAvailable()
     else if (role.isRoot) childHandover.stepDown()
     return undefined
-  }
-
-  #whyNotYield(id: ServerId, origin: Origin | undefined, strict: StrictJoin | undefined): string | undefined {
-    const { origins, clusterMode } = this.needs
-    if (origins.senior({ id, origin }) === 'we') return 'it has the data of an older cluster'
-    return strict && clusterMode.whyCannotAdopt(strict)
   }
 }
