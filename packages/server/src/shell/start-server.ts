@@ -290,7 +290,8 @@ class ServerShell implements RunningServer {
       // The start counter keeps the incarnation unique even if the wall clock was set back.
       incarnation: `${starts === undefined ? '' : `${starts}-`}${time}${randomBytes(3).toString('hex')}`,
       remote: parent,
-      contacts: this.#contacts.contacts,
+      // A random port has no previous run.
+      contacts: this.#options.listenPort === 0 && this.#disk === undefined ? [] : this.#contacts.contacts,
       disk: this.#disk?.takeForCore(),
     })
     this.#knownServers = coreOptions.contacts

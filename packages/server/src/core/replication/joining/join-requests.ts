@@ -163,6 +163,8 @@ export class JoinRequests {
     const apart = this.#rejectIncompatible(message)
     if (apart !== undefined) return apart
     if (role.isOrphan) return { ok: false, refusal: { why: 'orphan', position: position.now() } }
+    const older = this.needs.forks.whyApart(message)
+    if (older !== undefined) return { ok: false, refusal: { why: 'busy' }, apart: older }
     if (!message.dry && !message.root && this.#hasNoSlotFor(message)) return this.#full()
     if (this.#nameIsTaken(message, children.named(message.name)?.address)) return refuse('taken')
     return role.isRoot ? this.#decide(message, addressOf(message)) : undefined
@@ -181,8 +183,6 @@ export class JoinRequests {
   /** Decides as the root. `address` is the requester's, if known. */
   #decide(requester: Authenticate | Check, address: Address | undefined): Decision {
     const { forks, host, log, strict } = this.needs
-    const apart = forks.whyApart(requester)
-    if (apart !== undefined) return { ok: false, refusal: { why: 'busy' }, apart }
     const why = host.settings.hasUnloggedRestriction ? 'busy' : forks.whyRefuse(requester, address)
     if (why !== undefined) return refuse(why)
     const delay = strict?.whyNotAdmit()

@@ -103,11 +103,12 @@ export class Merging implements Forks {
     return this.needs.host.screening.hasRules()
   }
 
-  whyApart(requester: Authenticate | Check): string | undefined {
+  whyApart(requester: Authenticate): string | undefined {
     const { origins, options } = this.needs
     // A strict root never joins another tree. With `--strict`, an unrelated log can only hold an uncommitted first
     // term, which the first root lost in a crash.
-    if (options.strict?.home === undefined || origins.senior(requester) !== 'they') return undefined
+    const isNewcomer = options.strict?.home !== undefined && requester.strict?.cluster === undefined
+    if (!isNewcomer || origins.senior(requester) !== 'they') return undefined
     return `${requester.name} has the data of an older cluster, which joining would replace: empty its folder, or start it first and let the other servers join it, with empty folders`
   }
 

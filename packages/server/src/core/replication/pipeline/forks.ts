@@ -47,8 +47,8 @@ export interface Forks {
   ): Pick<ServerMessageOf<'AUTHENTICATION_SUCCESS'>, 'age' | 'revoked'>
   /** Whether our log has accounts or ACLs, against which a server with an unrelated log must check its entries. */
   hasRules(): boolean
-  /** At the root: why the requester can never join, in words for its operator. */
-  whyApart(requester: Authenticate | Check): string | undefined
+  /** Why the requester can never join, in words for its operator. */
+  whyApart(requester: Authenticate): string | undefined
   /** At the root: why the requester may not join. If its tree ranks higher, we begin to join it at `address`. */
   whyRefuse(requester: Authenticate | Check, address: Address | undefined): RefusalReason | undefined
   /** Whether to refuse a join that the root has granted, so that the requester's log wins a merge instead. */

@@ -73,7 +73,8 @@ export class LoneServer {
     if (ofPeers !== undefined) return ofPeers.is === 'wait' ? ofPeers.why : undefined
     for (const { key, answer, isConnected } of candidates) {
       if (answer.is === 'gone' || answer.is === 'useless' || answer.is === 'orphan') continue
-      const patienceMs = isConnected ? timing.configuredParentSilenceMs : timers.graceMs()
+      // The address may now belong to another program, or to a host that is gone for good.
+      const patienceMs = isConnected ? timing.freshAloneMs : timers.graceMs()
       if (ageMs < patienceMs) return `waiting for an answer from ${key}`
     }
     if (remote === undefined) return undefined
@@ -106,8 +107,9 @@ export class LoneServer {
 
   /** Each turn of a root without a record. */
   review(): void {
-    const { arbiter } = this.needs
-    if (this.nextDeadlineMs() !== undefined) arbiter.write(0, { ...arbiter.record!, version: 1 })
+    const { arbiter, time } = this.needs
+    if (time.nowMs < this.#wantedUntilMs) arbiter.write(0, { ...arbiter.record!, version: 1 })
+    else arbiter.fault = undefined
   }
 
   nextDeadlineMs(): number | undefined {
