@@ -37,6 +37,8 @@ export function serverSettingsOf(
   const parentSecret = givenSecret(remoteOptions.secret, flags)
   return {
     ...settings,
+    // Without the flag, the server takes its cluster's mode.
+    strict: flags['strict'] as boolean | undefined,
     advertisedHost: advertise?.hostname ?? settings.advertisedHost,
     advertisedPort: advertise?.port,
     secret: givenSecret(ownServerOptions.secret, flags) ?? parentSecret,
