@@ -91,7 +91,10 @@ function rowsOf({ service, given, flags }: Configuration): Row[] {
       return [{ key, value: shown(option, value), ...(set as Omit<GivenValue, 'value'>) }]
     // The default of a secret does not apply once its file is given.
     if (option.file !== undefined && effective.has(option.file)) return []
-    const byDefault = isBoolean(option) ? String(option.default === true) : (defaultInWords(option) ?? 'none')
+    const byDefault =
+      isBoolean(option) && option.otherwise === undefined
+        ? String(option.default === true)
+        : (defaultInWords(option) ?? 'none')
     return [{ key, value: byDefault, source: 'default' }]
   })
   return [
