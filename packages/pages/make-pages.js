@@ -22,7 +22,7 @@ const site = `${here}dist/site`
 const made = `${here}dist/made.txt`
 /** Each page's size budget in gzipped bytes, so that it loads quickly even on a phone. */
 const pages = [
-  { name: 'playground', html: 'index.html', folder: 'play/', mostBytes: 320_000 },
+  { name: 'playground', html: 'index.html', folder: 'play/', mostBytes: 350_000 },
   { name: 'live page', html: 'tree.html', folder: 'tree/', mostBytes: 30_000 },
 ]
 

@@ -107,7 +107,7 @@ const drawn = async (page: Page): Promise<string> =>
 /** This test also generates the README's screenshots. */
 const pictures = {
   'playground.png': '#seed=1&servers=7&rate=50&at=2250',
-  'playground-cut.png': '#seed=1&servers=7&rate=20&acts=500.part.b_4200.publish.ann&at=4247',
+  'playground-cut.png': '#seed=1&servers=7&rate=20&mode=available&acts=500.part.b_4200.publish.ann&at=4247',
 }
 
 test.serial('the same playground URL renders the same picture twice', async (t) => {
@@ -156,16 +156,16 @@ test.serial('the playground applies clicked actions, and can rewind them', async
 })
 
 test.serial(
-  'in the playground, a partition that produces two roots in the default mode produces only one in strict mode',
+  'in the playground, a partition that produces two roots in the available mode produces only one by default',
   async (t) => {
     const { open, faults } = await playground(t)
-    const page = await open('#seed=1&servers=7&rate=20&acts=500.part.b&at=4400')
+    const page = await open('#seed=1&servers=7&rate=20&mode=available&acts=500.part.b&at=4400')
     const roots = page.getByRole('button', { name: /^Server \w+, the root/ })
     t.is(await roots.count(), 2)
-    await page.getByRole('combobox', { name: /^Mode/ }).selectOption('strict')
-    await page.waitForURL(/mode=strict&acts=500\.part\.b/)
+    await page.getByRole('combobox', { name: /^Mode/ }).selectOption('default')
+    await page.waitForURL(/rate=20&acts=500\.part\.b/)
     const strict = await open(`${new URL(page.url()).hash.replace(/&at=\d+/, '')}&at=4400`)
-    t.is(await strict.getByRole('combobox', { name: /^Mode/ }).inputValue(), 'strict')
+    t.is(await strict.getByRole('combobox', { name: /^Mode/ }).inputValue(), 'default')
     t.is(await strict.getByRole('button', { name: /^Server \w+, the root/ }).count(), 1)
     t.deepEqual(faults, [])
   },
@@ -213,7 +213,11 @@ test.serial('the playground reports errors in its URL, and still shows a simulat
 for (const [name, options] of Object.entries(views))
   test.serial(`the playground passes the axe accessibility checks: ${name}`, async (t) => {
     const { open, faults } = await playground(t)
-    const places = ['#tour=1', '#seed=1&acts=500.kill.a_900.part.c&at=560', '#acts=100.part.b&at=4000']
+    const places = [
+      '#tour=1',
+      '#seed=1&acts=500.kill.a_900.part.c&at=560',
+      '#mode=available&acts=100.part.b&at=4000',
+    ]
     for (const place of places) {
       const page = await open(place, { ...options, bypassCSP: true })
       if (place.includes('at=')) await page.getByRole('button', { name: /^Server d,/ }).click()

@@ -1,6 +1,6 @@
 import test from 'ava'
 import * as fc from 'fast-check'
-import { deeds, type Act, type Deed, type Scene } from '@jwp/simulator/play'
+import { deeds, sceneModes, type Act, type Deed, type Scene } from '@jwp/simulator/play'
 import { urlOf, parseUrl } from '#dist/play/plan/address.js'
 import { defaultScene, type Scenario } from '#dist/play/plan/scenario.js'
 
@@ -19,7 +19,7 @@ const scenes: fc.Arbitrary<Scene> = fc.record({
 const places: fc.Arbitrary<Scenario> = fc.record({
   scene: scenes,
   atMs: fc.option(fc.integer({ min: 0, max: 1_800_000 }), { nil: undefined }),
-  without: fc.constantFrom(undefined, 'most-wins'),
+  without: fc.constantFrom(undefined, 'wait-for-members'),
   step: fc.option(fc.integer({ min: 1, max: 7 }), { nil: undefined }),
 })
 
@@ -53,12 +53,23 @@ test('the invalid parts of a playground URL are reported, and the valid ones are
   t.deepEqual(scenario.scene.acts, [{ atMs: 5, does: 'kill', to: ['b'] }])
 })
 
-test('a playground URL preserves strict mode, and an unknown mode is reported', (t) => {
-  const scene = { ...defaultScene, isStrict: true }
-  const address = urlOf({ scene, atMs: undefined, without: undefined, step: undefined })
-  t.is(address, '#seed=1&servers=7&rate=10&mode=strict')
-  t.deepEqual(parseUrl(address).scenario.scene, scene)
-  t.deepEqual(parseUrl('#seed=1&mode=lax').trouble, ['mode must be default or strict, not “lax”'])
+test('a playground URL preserves the mode, and an unknown mode is reported', (t) => {
+  for (const mode of sceneModes) {
+    const scene = { ...defaultScene, mode }
+    const address = urlOf({ scene, atMs: undefined, without: undefined, step: undefined })
+    t.is(address, `#seed=1&servers=7&rate=10&mode=${mode}`)
+    t.deepEqual(parseUrl(address).scenario.scene, scene)
+  }
+  t.deepEqual(parseUrl('#mode=default'), parseUrl(''))
+  t.deepEqual(parseUrl('#seed=1&mode=lax').trouble, ['mode must be default, strict or available, not “lax”'])
+})
+
+test('a disabled rule in a playground URL selects its mode, and another mode is reported', (t) => {
+  t.like(parseUrl('#without=send-again'), { scenario: { scene: { mode: 'available' } }, trouble: [] })
+  t.like(parseUrl('#without=send-again&mode=strict'), {
+    scenario: { scene: { mode: 'available' } },
+    trouble: ['the rule “send-again” can be disabled only with mode=available'],
+  })
 })
 
 test('parsing arbitrary text as a playground URL never throws', async (t) => {

@@ -8,9 +8,9 @@ import { missingRules } from '#dist/play/plan/missing-rules.js'
 import { defaultScene } from '#dist/play/plan/scenario.js'
 import { isBroken } from '#dist/play/plan/descriptions.js'
 
-for (const { rule, acts } of missingRules)
+for (const { rule, mode, acts } of missingRules)
   test(`no guarantee is violated while this rule is enabled: ${rule}`, (t) => {
-    const world = new PlayWorld({ ...defaultScene, messagesPerSecond: 20, acts }, nodePlatform)
+    const world = new PlayWorld({ ...defaultScene, messagesPerSecond: 20, mode, acts }, nodePlatform)
     while (world.atMs < 13_000) {
       world.advanceTo(world.atMs + 250)
       const picture = world.takePicture()

@@ -3,7 +3,7 @@
  */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
-import { PlayWorld, type Act } from '@jwp/simulator/play'
+import { PlayWorld, type Act, type Scene } from '@jwp/simulator/play'
 import { defaultScene } from '#dist/play/plan/scenario.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
@@ -20,12 +20,15 @@ const acts: readonly Act[] = [
   { atMs: 7_000, does: 'power', to: [] },
 ]
 
-for (const scene of [
+const scenes: readonly Scene[] = [
   { ...defaultScene, acts },
   { ...defaultScene, seed: 2, servers: 15 },
-  { ...defaultScene, servers: 3, isStrict: true, acts: acts.slice(2, 6) },
-])
-  test(`the minified playground simulates ${scene.servers} servers${scene.isStrict ? ' in strict mode' : ''} exactly as the full code does`, async (t) => {
+  { ...defaultScene, servers: 3, mode: 'strict', acts: acts.slice(2, 6) },
+  { ...defaultScene, mode: 'available', acts },
+]
+
+for (const scene of scenes)
+  test(`the minified playground simulates ${scene.servers} servers with mode=${scene.mode ?? 'default'} exactly as the full code does`, async (t) => {
     const { picture, closer } = await seenInThePage(scene, { atMs: endMs, closer: 'b' })
     const world = new PlayWorld(scene, nodePlatform)
     world.advanceTo(endMs)

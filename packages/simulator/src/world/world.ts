@@ -192,7 +192,8 @@ export class World implements FaultScene {
       this.counters.push(
         new CounterClient(this.#parts, `k${k}`, this.#endpointsOf(plan.servers.map(({ name }) => name))),
       )
-    if (plan.recordHome !== undefined) new Promoter(this, (id) => this.#hosts.memberOf(id)).watch()
+    if (plan.recordHome !== undefined && plan.isUnattended !== true)
+      new Promoter(this, (id) => this.#hosts.memberOf(id)).watch()
     if (plan.readsHistory === true) this.historyReader = new HistoryReader(this.#parts, () => this.alive())
     for (const fault of plan.faults) {
       if (fault.atMs < plan.harmMs) this.queue.after(fault.atMs, () => strikeFault(this, fault))

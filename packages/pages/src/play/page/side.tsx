@@ -1,7 +1,7 @@
 /** The side panels outside the tour: cluster-wide controls, the user's actions and the resulting events. */
-import type { Act, Deed, Picture } from '@jwp/simulator/play'
-import { missingRules, type MissingRule } from '../plan/missing-rules.js'
-import { defaultScene, type Scenario } from '../plan/scenario.js'
+import { sceneModes, type Act, type Deed, type Picture, type SceneMode } from '@jwp/simulator/play'
+import { missingRules, ruleNamed, type MissingRule } from '../plan/missing-rules.js'
+import { defaultScene, inMode, type Scenario } from '../plan/scenario.js'
 import { describeAct, isBroken } from '../plan/descriptions.js'
 import { seconds } from './chosen-card.js'
 import type { SessionState, Session } from './session.js'
@@ -44,13 +44,26 @@ export function ClusterPanel({ now, act, open }: SideProps) {
       step: undefined,
       atMs: undefined,
       ...more,
-      scene: { ...scenario.scene, servers, acts: [] },
+      scene: { ...(more.scene ?? scenario.scene), servers, acts: [] },
     })
-  const missing = missingRules.find(({ name }) => name === scenario.without)
-  const show = ({ name, acts, pace }: MissingRule): void =>
+  const missing = ruleNamed(scenario.without)
+  const switchMode = (mode: SceneMode | undefined): void =>
+    open({
+      ...scenario,
+      step: undefined,
+      atMs: undefined,
+      without: missing?.mode === mode ? scenario.without : undefined,
+      scene: inMode({ ...scenario.scene, acts: now.acts }, mode),
+    })
+  const disable = (rule: MissingRule | undefined): void =>
+    restart({
+      without: rule?.name,
+      scene: rule === undefined ? scenario.scene : inMode(scenario.scene, rule.mode),
+    })
+  const show = ({ name, mode, acts, pace }: MissingRule): void =>
     open(
       {
-        scene: { ...defaultScene, messagesPerSecond: 20, acts },
+        scene: inMode({ ...defaultScene, messagesPerSecond: 20, acts }, mode),
         atMs: undefined,
         without: name,
         step: undefined,
@@ -69,7 +82,12 @@ export function ClusterPanel({ now, act, open }: SideProps) {
             Heal all links
           </button>
         )}
-        <button type="button" onClick={() => restart({ without: undefined }, defaultScene.servers)}>
+        <button
+          type="button"
+          onClick={() =>
+            restart({ without: undefined, scene: inMode(scenario.scene, undefined) }, defaultScene.servers)
+          }
+        >
           Reset
         </button>
       </div>
@@ -96,28 +114,21 @@ export function ClusterPanel({ now, act, open }: SideProps) {
       <label class="wide">
         Mode
         <select
-          onChange={(event) =>
-            open({
-              ...scenario,
-              step: undefined,
-              atMs: undefined,
-              scene: { ...scenario.scene, isStrict: event.currentTarget.value === 'strict', acts: now.acts },
-            })
-          }
+          value={scenario.scene.mode ?? 'default'}
+          onChange={(event) => switchMode(sceneModes.find((mode) => mode === event.currentTarget.value))}
         >
-          <option value="default">default: both sides of a partition continue</option>
-          <option value="strict" selected={scenario.scene.isStrict === true}>
-            strict: one side waits
-          </option>
+          <option value="default">default: strict, one side of a partition waits</option>
+          <option value="strict">--strict: commits also need two copies</option>
+          <option value="available">--no-strict: available, both sides continue</option>
         </select>
       </label>
       <label class="wide">
         Disable a safety rule
-        <select onChange={(event) => restart({ without: event.currentTarget.value || undefined })}>
+        <select onChange={(event) => disable(ruleNamed(event.currentTarget.value))}>
           <option value="">none: unmodified code</option>
-          {missingRules.map(({ name, rule }) => (
+          {missingRules.map(({ name, rule, mode }) => (
             <option key={name} value={name} selected={name === scenario.without}>
-              {rule}
+              {mode === 'available' ? `Available mode: ${rule}` : rule}
             </option>
           ))}
         </select>

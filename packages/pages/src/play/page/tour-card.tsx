@@ -68,7 +68,7 @@ function Summary() {
       <dt>Who decides the order?</dt>
       <dd>The root. It assigns each message a log index.</dd>
       <dt>What happens when the root dies?</dt>
-      <dd>A server with the complete log takes over.</dd>
+      <dd>A member takes over. It has every delivered message.</dd>
     </dl>
   )
 }

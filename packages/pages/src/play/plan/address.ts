@@ -2,9 +2,16 @@
  * Encodes a scenario's seed and actions in the playground's URL, so that a link reproduces the run:
  * `#seed=1&servers=7&rate=10&acts=500.kill.b_3000.start.b&at=4200`
  */
-import { deeds, mostMessagesPerSecond, mostServers, type Act, type Deed } from '@jwp/simulator/play'
+import {
+  deeds,
+  mostMessagesPerSecond,
+  mostServers,
+  sceneModes,
+  type Act,
+  type Deed,
+} from '@jwp/simulator/play'
 import { faultMixes, type FaultMix } from '@jwp/simulator/world'
-import { missingRules } from './missing-rules.js'
+import { ruleNamed } from './missing-rules.js'
 import { defaultScene, type Scenario } from './scenario.js'
 import { tour } from './tour.js'
 
@@ -26,7 +33,7 @@ export function urlOf({ scene, atMs, without, faults, step }: Scenario): string 
   parts.set('seed', String(scene.seed))
   parts.set('servers', String(scene.servers))
   parts.set('rate', String(scene.messagesPerSecond))
-  if (scene.isStrict === true) parts.set('mode', 'strict')
+  if (scene.mode !== undefined) parts.set('mode', scene.mode)
   if (without !== undefined) parts.set('without', without)
   if (scene.acts.length > 0) parts.set('acts', scene.acts.map(encodeAct).join('_'))
   if (atMs !== undefined) parts.set('at', String(atMs))
@@ -57,24 +64,29 @@ export function parseUrl(address: string): {
   }
   if (words.length > mostActs) trouble.push(`only the first ${mostActs} actions are shown`)
   const without = parts.get('without') ?? undefined
-  const isKnown = missingRules.some(({ name }) => name === without)
-  const mode = parts.get('mode') ?? 'default'
-  if (mode !== 'default' && mode !== 'strict') trouble.push(`mode must be default or strict, not “${mode}”`)
+  const rule = ruleNamed(without)
+  const modeName = parts.get('mode')
+  const askedMode = sceneModes.find((mode) => mode === modeName)
+  const mode = rule === undefined ? askedMode : rule.mode
+  if (modeName !== null && modeName !== 'default' && askedMode === undefined)
+    trouble.push(`mode must be default, strict or available, not “${modeName}”`)
+  else if (modeName !== null && askedMode !== mode)
+    trouble.push(`the rule “${without}” can be disabled only with mode=${mode ?? 'default'}`)
   const scene = {
     seed: number('seed', 0, 2 ** 32 - 1) ?? defaultScene.seed,
     servers: number('servers', 1, mostServers) ?? defaultScene.servers,
     messagesPerSecond: number('rate', 0, mostMessagesPerSecond) ?? defaultScene.messagesPerSecond,
-    ...(mode === 'strict' && { isStrict: true }),
+    ...(mode !== undefined && { mode }),
     acts: acts.sort((a, b) => a.atMs - b.atMs),
   }
   const scenario = { scene, atMs: number('at', 0, latestMs), step: number('tour', 1, tour.length) }
-  if (without !== undefined && !isKnown) trouble.push(`unknown rule “${without}”`)
+  if (without !== undefined && rule === undefined) trouble.push(`unknown rule “${without}”`)
   const named = parts.get('faults')
   const faults = mixNames.find((mix) => mix === named)
   if (faults !== undefined)
     return { scenario: { ...scenario, faults, without: undefined, step: undefined }, trouble }
   if (named !== null) trouble.push(`faults must be one of ${mixNames.join(', ')}, not “${named}”`)
-  return { scenario: { ...scenario, without: isKnown ? without : undefined }, trouble }
+  return { scenario: { ...scenario, without: rule?.name }, trouble }
 }
 
 const encodeAct = ({ atMs, does, to }: Act): string => [atMs, does, ...to].join('.')

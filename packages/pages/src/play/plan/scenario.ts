@@ -1,5 +1,5 @@
 /** The simulation that the playground shows, with its start time and tour step. */
-import type { Scene } from '@jwp/simulator/play'
+import type { Scene, SceneMode } from '@jwp/simulator/play'
 import type { FaultMix } from '@jwp/simulator/world'
 
 export interface Scenario {
@@ -15,3 +15,7 @@ export interface Scenario {
 }
 
 export const defaultScene: Scene = { seed: 1, servers: 7, messagesPerSecond: 10, acts: [] }
+
+export function inMode({ mode: _former, ...scene }: Scene, mode: SceneMode | undefined): Scene {
+  return mode === undefined ? scene : { ...scene, mode }
+}

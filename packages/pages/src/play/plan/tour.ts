@@ -3,7 +3,8 @@
  * actions, so the tour's button and a click on the diagram count alike.
  */
 import type { Act, Deed, Picture } from '@jwp/simulator/play'
-import { defaultScene, type Scenario } from './scenario.js'
+import { ruleNamed } from './missing-rules.js'
+import { defaultScene, inMode, type Scenario } from './scenario.js'
 import { isBroken, isWhole } from './descriptions.js'
 
 export interface Task {
@@ -38,6 +39,12 @@ const isDelivered = ({ published, delivered, clients }: Picture): boolean =>
 
 const isAll = (state: string, { servers }: Picture): boolean =>
   servers.every((server) => server.state === state)
+
+/** Whether a server without a parent has fallen a second's worth of the step's messages behind the root. */
+function isOneSideWaiting({ servers }: Picture): boolean {
+  const root = servers.find(({ state }) => state === 'root')
+  return servers.some(({ state, applied }) => state === 'orphan' && applied + 10 <= (root?.applied ?? 0))
+}
 
 export const tour: readonly TourStep[] = [
   {
@@ -75,17 +82,18 @@ export const tour: readonly TourStep[] = [
   },
   {
     title: 'The root dies',
-    text: 'Only the root assigns log indexes, but its in-sync children hold the same log.',
+    text: 'Only the root assigns log indexes, but its in-sync children hold the same log. The clock keeps a record of these servers, the members.',
     tasks: [
       {
         label: 'Kill the root, a',
         does: 'kill',
         to: ['a'],
-        meanwhile: 'The remaining servers compare logs. The one with the most complete log takes over.',
+        meanwhile:
+          'The remaining members compare logs. One of them writes itself into the record as the new root.',
         isDone: isWhole,
       },
     ],
-    seen: 'What happens when the root dies? A server with the complete log becomes root and continues with the next index.',
+    seen: 'What happens when the root dies? A member, which has every delivered message, becomes root and continues with the next index.',
     pace: 1 / 20,
     messagesPerSecond: 20,
   },
@@ -97,19 +105,19 @@ export const tour: readonly TourStep[] = [
         label: 'Partition b and its subtree',
         does: 'part',
         to: ['b'],
-        meanwhile: 'After the heartbeat timeout, both sides continue independently.',
-        isDone: ({ servers }) => servers.filter(({ state }) => state === 'root').length === 2,
+        meanwhile: 'After the heartbeat timeout, the root removes b from the record and continues.',
+        isDone: isOneSideWaiting,
       },
       {
         label: 'Heal the partition',
         does: 'heal',
         to: [],
-        before: 'There are two roots. Each side keeps publishing, in its own order.',
-        meanwhile: 'The two roots find each other. One of them steps down.',
+        before: 'The side of b cannot reach the record, so it elects no root. Its clients’ messages wait.',
+        meanwhile: 'The waiting servers reattach and catch up, and the waiting messages are delivered.',
         isDone: isWhole,
       },
     ],
-    seen: 'Every client has every message exactly once. The trade-off: each side saw the messages published during the partition in a different order.',
+    seen: 'Every client gets every message once, in the same order. The trade-off: one side had to wait. In the available mode, both sides continue, each in its own order.',
     pace: 1 / 4,
     messagesPerSecond: 10,
   },
@@ -139,7 +147,7 @@ export const tour: readonly TourStep[] = [
   },
   {
     title: 'Break the code',
-    text: 'These servers lack one rule: that the server with the most complete log replaces a failed root.',
+    text: 'These servers run in the available mode, which has no record. They lack one rule: that the server with the most complete log replaces a failed root.',
     tasks: [
       {
         label: 'Kill the root, a',
@@ -168,7 +176,12 @@ export const tour: readonly TourStep[] = [
 /** The initial scenario of a tour step, counted from 1. */
 export function scenarioOfStep(step: number): Scenario {
   const { messagesPerSecond, without, atMs } = tour[step - 1]!
-  return { scene: { ...defaultScene, messagesPerSecond }, atMs, without, step }
+  return {
+    scene: inMode({ ...defaultScene, messagesPerSecond }, ruleNamed(without)?.mode),
+    atMs,
+    without,
+    step,
+  }
 }
 
 export interface TourState {

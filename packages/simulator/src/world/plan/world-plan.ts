@@ -185,6 +185,8 @@ export interface WorldPlan {
   readonly minInSync?: number
   /** The servers have no flag for their mode, and so `minInSync` is 1. `file`: they are on one machine. */
   readonly recordHome?: RecordHome
+  /** With `recordHome`: no operator promotes a server when all members are lost. Default false. */
+  readonly isUnattended?: boolean
   /** Crashes and shutdowns spare a member without which all would be lost. Default false. */
   readonly sparesLastMember?: boolean
   /**

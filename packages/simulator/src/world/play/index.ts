@@ -7,5 +7,12 @@ export type { LineState } from './perform.js'
 export type { CloseLook, Picture, SeenClient, SeenServer } from './picture.js'
 export { PlayWorld } from './play-world.js'
 export type { WatchedWorld } from './watched-world.js'
-export { mostMessagesPerSecond, mostServers, serverNameAt, type Scene } from './scene.js'
+export {
+  mostMessagesPerSecond,
+  mostServers,
+  sceneModes,
+  serverNameAt,
+  type Scene,
+  type SceneMode,
+} from './scene.js'
 export type { StoryLine } from './story.js'

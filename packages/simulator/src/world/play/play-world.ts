@@ -4,7 +4,7 @@
  */
 import type { Platform } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
-import { LiveJudge } from '../checks/live/live-judge.js'
+import { LiveJudge, type Lamps } from '../checks/live/live-judge.js'
 import { World } from '../world.js'
 import type { Act } from './deed.js'
 import { Performer } from './perform.js'
@@ -89,7 +89,7 @@ export class PlayWorld implements WatchedWorld {
       ...this.#view.take(),
       lines: this.#performer.lines,
       apart: this.#performer.apart,
-      lamps: this.#judge.lamps(),
+      lamps: this.#lamps(),
       published: arrivals.published,
       delivered: arrivals.delivered,
     }
@@ -97,6 +97,17 @@ export class PlayWorld implements WatchedWorld {
 
   lookCloser(name: string): CloseLook | undefined {
     return this.#view.lookCloser(name)
+  }
+
+  /** The judge takes any time without a root for an election, but a strict cluster holds none without a member. */
+  #lamps(): Lamps {
+    const lamps = this.#judge.lamps()
+    const world = this.#world
+    const alive = world.alive()
+    const mayElect = world.plan.minInSync === undefined || alive.some((server) => world.isMember(server))
+    if (lamps.root.state !== 'open' || alive.length === 0 || mayElect) return lamps
+    const why = 'only a member may become root, so the cluster waits until one restarts with its disk'
+    return { ...lamps, root: { state: 'open', why } }
   }
 
   #performDue(): void {

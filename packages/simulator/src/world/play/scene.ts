@@ -4,14 +4,18 @@ import type { Fault } from '../faults/fault.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from '../plan/world-plan.js'
 import type { Act } from './deed.js'
 
+/** The modes that a flag selects: `strict` is `--strict`, and `available` is `--no-strict`. */
+export const sceneModes = ['strict', 'available'] as const
+export type SceneMode = (typeof sceneModes)[number]
+
 export interface Scene {
   readonly seed: number
   /** The number of servers, from 1 to `mostServers`. */
   readonly servers: number
   /** Messages published per simulated second, by all clients together. */
   readonly messagesPerSecond: number
-  /** Whether the cluster runs in strict mode. Default false. */
-  readonly isStrict?: boolean | undefined
+  /** Default: the servers have no flag, so the cluster is strict and one member suffices. */
+  readonly mode?: SceneMode | undefined
   /** The user's actions, in time order. */
   readonly acts: readonly Act[]
 }
@@ -30,7 +34,7 @@ export const serverNameAt = (i: number): string =>
   `${letters[i % letters.length]}${i < letters.length ? '' : 1 + Math.floor(i / letters.length)}`
 
 /** @param faults filled during the run with the injected faults, on which the guarantees depend */
-export function planOf({ seed, servers: count, isStrict }: Scene, faults: readonly Fault[]): WorldPlan {
+export function planOf({ seed, servers: count, mode }: Scene, faults: readonly Fault[]): WorldPlan {
   const names = Array.from({ length: count }, (_, i) => serverNameAt(i))
   const servers = names.map((name, i): ServerPlan => {
     const remote = i === 0 ? undefined : names[(i - 1) >> 1]
@@ -52,7 +56,7 @@ export function planOf({ seed, servers: count, isStrict }: Scene, faults: readon
   return {
     seed,
     servers,
-    ...(isStrict === true && { minInSync: Math.min(2, count) }),
+    ...planOfMode(mode, count),
     clients,
     faults,
     network: { latencyMs: [8, 14], jitter: 0.1 },
@@ -65,4 +69,12 @@ export function planOf({ seed, servers: count, isStrict }: Scene, faults: readon
     harmMs: Infinity,
     healWithinMs: 30_000,
   }
+}
+
+function planOfMode(mode: SceneMode | undefined, serverCount: number): Partial<WorldPlan> {
+  if (mode === 'available') return {}
+  if (mode === 'strict') return { minInSync: Math.min(2, serverCount) }
+  // The simulated servers are separate hosts. A record in a file would be reachable from both sides of a partition, so
+  // a race that the user cannot see would decide which side continues.
+  return { minInSync: 1, recordHome: 'clock', isUnattended: true }
 }
