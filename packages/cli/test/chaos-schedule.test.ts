@@ -45,9 +45,22 @@ test('every schedule has a connected tree, and non-overlapping rounds that start
   t.pass()
 })
 
-test('no server is killed or restarted in a round with a long partition', (t) => {
+test('a strict cluster has servers stopped during long partitions, but without disks never two beside a third fault', (t) => {
+  const roundsOf = (data: boolean): Fault[][] =>
+    drawSchedule({ ...options, seconds: 5_000, data }).rounds.map(({ strikes }) =>
+      strikes.map(({ fault }) => fault),
+    )
+  const isLongPartition = (fault: Fault): boolean => isPartition(fault) && durationOf(fault) > 1_500
+  const mayEndAllMembers = (faults: Fault[]): boolean =>
+    faults.length > 2 && faults.filter(endsServers).length > 1
+  t.true(roundsOf(false).some((faults) => faults.some(endsServers) && faults.some(isLongPartition)))
+  t.false(roundsOf(false).some(mayEndAllMembers))
+  t.true(roundsOf(true).some(mayEndAllMembers))
+})
+
+test('in the available mode, no server is killed or restarted in a round with a long partition', (t) => {
   for (let seed = 1; seed <= 200; seed++) {
-    for (const { strikes } of drawSchedule({ ...options, seed }).rounds) {
+    for (const { strikes } of drawSchedule({ ...options, seed, strict: false }).rounds) {
       const faults = strikes.map(({ fault }) => fault)
       const partedMs = faults.filter(isPartition).reduce((sum, fault) => sum + durationOf(fault), 0)
       if (faults.some(endsServers)) t.true(partedMs <= 1_500, JSON.stringify(faults))

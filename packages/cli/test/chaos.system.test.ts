@@ -21,6 +21,7 @@ test.serial('jwp chaos finds no violation with five servers and all default faul
   const report = JSON.parse(ended.stdout) as ChaosReport & { ok: boolean; broken: string[] }
   t.true(report.ok)
   t.deepEqual(report.broken, [])
+  t.is(report.withoutOrder, 0)
   t.true(report.struck >= 5)
   t.true(report.rounds.length >= 5)
   const { sent, acknowledged, delivered, lost, twice, outOfOrder } = report.audit
@@ -51,7 +52,15 @@ test.serial(
   },
 )
 
-test.serial('strict mode keeps total order through every fault', async (t) => {
+test.serial('jwp chaos --no-strict does not check total order around a long partition', async (t) => {
+  t.timeout(900_000)
+  const few = ['--seed', '1', '--seconds', '20', '--servers', '4', '--clients', '4', '--faults', 'cut']
+  const ended = await runJwp(['chaos', ...few, '--no-strict', '--with', 'none', '--json'])
+  t.is(ended.exitCode, 0, ended.stdout + ended.stderr)
+  t.true((JSON.parse(ended.stdout) as ChaosReport).withoutOrder > 0)
+})
+
+test.serial('a cluster with --strict keeps total order through every fault', async (t) => {
   t.timeout(900_000)
   const few = ['--seed', '5', '--seconds', '15', '--servers', '3', '--clients', '4', '--rate', '60']
   const ended = await runJwp(['chaos', ...few, '--strict', '--with', 'topics,mqtt', '--json'])

@@ -76,7 +76,9 @@ export const chaosOptions = defineOptions({
   strict: {
     flag: 'strict',
     kind: toggle,
-    help: 'Run the servers in strict mode, and check total order through every fault; implies --data',
+    negatable: true,
+    otherwise: 'servers without a flag, which are strict',
+    help: 'Run the servers with --strict; implies --data. With --no-strict, they run in the available mode, and total order is not checked around long partitions',
   },
   balance: {
     flag: 'balance',
@@ -86,7 +88,11 @@ export const chaosOptions = defineOptions({
   json: { flag: 'json', kind: toggle, help: 'Print only the final result, as JSON' },
 })
 
-export type ChaosSettings = Settings<typeof chaosOptions> & { readonly seed: number }
+export interface ChaosSettings extends Omit<Settings<typeof chaosOptions>, 'strict'> {
+  readonly seed: number
+  /** Undefined if the servers get no flag for their mode. */
+  readonly strict: boolean | undefined
+}
 
 /** Parses a comma-separated list of values from `known`. */
 function readWords<Word extends string>(text: string, known: readonly Word[]): Word[] {

@@ -119,7 +119,7 @@ function reasonToSkip(
   if (!fleet.process(server).isRunning) return 'it is down'
   if (
     (fault.kind === 'kill' || fault.kind === 'restart') &&
-    !fleet.isStrict &&
+    !fleet.survivesAllMembers &&
     roundState.wouldEndCore(server)
   )
     return 'it is the last of the root and its in-sync children'

@@ -60,8 +60,12 @@ export class FleetWatch {
 
 /** Whether the servers form one tree, with a full in-sync set in strict mode. */
 function isComplete(view: NetworkView, count: number): boolean {
-  const members = Math.min(count, serverOptions.maxChildren.default + 1)
-  return (
-    isWhole(view, count) && view.servers.every(({ strict }) => (strict?.members.length ?? count) >= members)
-  )
+  return isWhole(view, count) && view.servers.every((server) => hasAllMembers(server, count))
+}
+
+function hasAllMembers({ strict, role, children }: ServerStatus, count: number): boolean {
+  if (strict === undefined) return true
+  // Without `--strict`, deeper servers do not move up, so only the root's present children can be members.
+  if (strict.home !== undefined) return role !== 'root' || strict.members.length > children.length
+  return strict.members.length >= Math.min(count, serverOptions.maxChildren.default + 1)
 }

@@ -27,7 +27,8 @@ export interface FleetOptions {
   readonly folder: string
   /** Every server and the clock keep their state on disk. */
   readonly data: boolean
-  readonly strict?: boolean
+  /** True is `--strict`, and false `--no-strict`. By default the servers have no flag, and are strict. */
+  readonly strict?: boolean | undefined
   /** Whether to preload the module that `delayDisk` needs into the servers. */
   readonly hasDiskFaults?: boolean
   /** Whether servers rebalance their clients. */
@@ -123,7 +124,12 @@ export class Fleet {
   }
 
   get isStrict(): boolean {
-    return this.#options.strict === true
+    return this.#options.strict !== false
+  }
+
+  /** Whether the guarantees hold even if the root and all its in-sync children are killed. */
+  get survivesAllMembers(): boolean {
+    return this.isStrict && this.#options.data
   }
 
   get runningServers(): string[] {
@@ -237,7 +243,7 @@ export class Fleet {
         name,
         bindHost: this.cutsKnowSpeakers ? listens.hostname : undefined,
         balance: this.#options.balance,
-        strict: this.isStrict,
+        strict: this.#options.strict,
         authJwtKey: this.#options.authJwtKey,
         // The anonymous clients run beside those with tokens.
         anonymous: this.#options.authJwtKey === undefined ? undefined : 'allow',

@@ -26,8 +26,8 @@ export interface ScheduleOptions {
   readonly families: readonly (DrillFamily | FaultFamily)[]
   /** Whether servers persist their data, which allows killing all of them at once. */
   readonly data: boolean
-  /** Whether the cluster runs in strict mode, where any faults may be combined. */
-  readonly strict?: boolean
+  /** False for the available mode. Otherwise the cluster is strict. */
+  readonly strict?: boolean | undefined
   /** Whether the run has three clocks replicated through etcd. */
   readonly hasSeveralClocks: boolean
 }
@@ -99,18 +99,24 @@ function drawStrikes(
   for (let drawn = 0; drawn < count; drawn++) {
     const fault = drawFault(random, names, random.pick(families), options.hasSeveralClocks)
     const afterMs = drawn === 0 ? 0 : random.chance(0.3) ? 0 : whole(random, 0, 900)
-    if (options.strict === true || isFair([...strikes.map((strike) => strike.fault), fault]))
-      strikes.push({ afterMs, fault })
+    if (isFair([...strikes.map((strike) => strike.fault), fault], options)) strikes.push({ afterMs, fault })
   }
   return strikes.sort((a, b) => a.afterMs - b.afterMs)
 }
 
+/** Whether the guarantees hold if these faults share a round. */
+function isFair(faults: readonly Fault[], { strict, data }: ScheduleOptions): boolean {
+  if (strict === false) return isFairWhenAvailable(faults)
+  // Without disks, one member must survive. A round spares the last of those that it began with, but a third fault
+  // could make the two servers that it stops the only members.
+  return data || faults.length <= 2 || faults.filter(endsServers).length <= 1
+}
+
 /**
- * Whether these faults may share a round. A server isolated for long becomes root of its own tree and holds the only
- * copy of its new entries. Killing it may lose them, as documented, so no server is stopped in a round with a long
- * partition.
+ * A server isolated for long becomes root of its own tree and holds the only copy of its new entries. Killing it may
+ * lose them, as documented, so no server is stopped in a round with a long partition.
  */
-function isFair(faults: readonly Fault[]): boolean {
+function isFairWhenAvailable(faults: readonly Fault[]): boolean {
   const partitions = faults.filter(isPartition)
   const longestMs = partitions.reduce((sum, fault) => sum + durationOf(fault), 0)
   return !faults.some(endsServers) || longestMs <= 1_500
