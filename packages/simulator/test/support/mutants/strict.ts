@@ -66,14 +66,14 @@ export const strictMutants: readonly Mutant[] = [
     file: `${folder}/strict/recovery.js`,
     from: 'arbiter.shown?.haveMembersEnded === true',
     to: '!arbiter.record?.members.includes(arbiter.state.member)',
-    in: 'default-people',
+    in: 'its plan',
   },
   {
     title: 'a member that cannot commit disconnects its clients',
     file: `${folder}/strict/availability.js`,
     from: ' && reachCheck.mayOthersCommit',
     to: '',
-    in: 'default-outages',
+    in: 'its plan',
     breaks: 'a member keeps its clients',
   },
   {
