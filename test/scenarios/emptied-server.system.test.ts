@@ -109,7 +109,8 @@ async function publish(client: LineClient, ...topics: string[]): Promise<void> {
 test.serial(
   'when a wiped server rejoins, only its entries that the ACLs permit are merged, and publishers of the others are notified',
   async (t) => {
-    const fixture = new Fixture(t)
+    // A server that has joined the wiped one would keep a strict cluster apart.
+    const fixture = new Fixture(t, ['--no-strict'])
     const { cluster } = fixture
     await fixture.begin()
     await fixture.emptyFirst()

@@ -5,13 +5,13 @@ import test, { type ExecutionContext } from 'ava'
 import mqtt from 'mqtt'
 import { DelayRelay } from '../support/delay-relay.js'
 import { flood } from '../support/flood.js'
-import { RealCluster } from '../support/real-cluster.js'
+import { availableMode, RealCluster } from '../support/real-cluster.js'
 
 const letters = ['a', 'b', 'c'] as const
 type Letter = (typeof letters)[number]
 
 async function start(t: ExecutionContext, ...flags: string[]) {
-  const cluster = new RealCluster(t, { productTimeouts: true })
+  const cluster = new RealCluster(t, { ...availableMode, productTimeouts: true })
   await cluster.startClock()
   const relays: DelayRelay[] = []
   // The other servers learn this address too, so only b's open link may stay.

@@ -4,11 +4,11 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync, type MqttClient } from 'mqtt'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealCluster } from '../support/real-cluster.js'
+import { availableMode, RealCluster } from '../support/real-cluster.js'
 
 /** Each server has one client, whose will is the server's letter. */
-async function startCluster(t: ExecutionContext, grace: string, graceAtC = grace) {
-  const cluster = new RealCluster(t, { productTimeouts: true })
+async function startCluster(t: ExecutionContext, grace: string, graceAtC = grace, mode = {}) {
+  const cluster = new RealCluster(t, { ...mode, productTimeouts: true })
   await cluster.startClock()
   const clients = new Map<string, RawMqtt>()
   for (const letter of 'abc') {
@@ -75,7 +75,7 @@ test.serial(
 test.serial(
   'wills published by a partitioned server are discarded when it rejoins the side with the longer log',
   async (t) => {
-    const { cluster, clients, signal } = await startCluster(t, '60s', '100ms')
+    const { cluster, clients, signal } = await startCluster(t, '60s', '100ms', availableMode)
     const watcher = new RawMqtt(t, cluster.server('a').port, 5)
     await watcher.connect()
     await watcher.subscribe('wills')

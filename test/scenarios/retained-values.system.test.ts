@@ -77,7 +77,7 @@ const untilSeen = (seen: string[], event: string) =>
   )
 
 test.serial('a read sees acknowledged writes at every server, and across a failover', async (t) => {
-  const { client, cluster, post, get, jwp } = await startCluster(t, false)
+  const { client, cluster, post, get, jwp } = await startCluster(t, false, ['--no-strict'])
   const held = await client('b', { ackLevel: 'held' })
   const logged = await client('a')
   t.is(await held.retained('own'), undefined)

@@ -4,12 +4,12 @@ import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { DelayRelay } from '../support/delay-relay.js'
 import { flood } from '../support/flood.js'
-import { RealCluster } from '../support/real-cluster.js'
+import { availableMode, RealCluster } from '../support/real-cluster.js'
 
 const account = { username: 'ann', secret: "ann's" }
 
 test('durable subscriptions and groups survive a merge although the log has dropped their creation', async (t) => {
-  const cluster = new RealCluster(t, { productTimeouts: true })
+  const cluster = new RealCluster(t, { ...availableMode, productTimeouts: true })
   await cluster.startClock()
   const ports = { a: await cluster.portFor('a'), b: await cluster.portFor('b') }
   const relays = await Promise.all([DelayRelay.to(t, ports.a, 0), DelayRelay.to(t, ports.b, 0)])

@@ -12,6 +12,9 @@ export const steadyEnvironment = {
   JWP_HISTORY_MIN_FREE: '16MiB',
 }
 
+/** Options for a cluster in which every side of a partition continues. */
+export const availableMode = { environment: { JWP_STRICT: 'false' } }
+
 export class RealCluster extends LoopbackCluster {
   /** @param options `productTimeouts` is for tests in which a server must notice, or tolerate, silence */
   constructor(t: ExecutionContext, { productTimeouts = false, environment = {} } = {}) {

@@ -92,10 +92,12 @@ export class JoinRequests {
   constructor(private readonly needs: JoinRequestsNeeds) {}
 
   asked(link: LinkId, message: Authenticate): void {
-    const apart = this.needs.strict?.met(addressOf(message), {
-      ...message,
-      hasLog: message.lineage.length > 0,
-    })
+    const stranger = { ...message, hasLog: message.lineage.length > 0 }
+    // A server that is too old must hear that, whatever its mode.
+    const apart =
+      this.needs.strict &&
+      (this.needs.supportedLevels.whyNotWith(message.name, message.levels) ??
+        this.needs.strict.met(addressOf(message), stranger))
     const { self, strict, role, deadpool } = this.needs
     const mismatch = apart ?? modeMismatch(self.address.name, strict?.join, message.name, message.strict)
     if (mismatch !== undefined) return this.#deny(link, message, mismatch)

@@ -5,7 +5,7 @@
  * A server that restarts empty may not find its cluster, and found another. As long as it is alone, it gives that up
  * when the former cluster finds it. Its log is then merged as an unrelated one (decision 0049).
  */
-import type { Address, Position } from '@jwp/protocol'
+import { isRestoredTerm, type Address, type Position } from '@jwp/protocol'
 import type { Shared } from '../../base/shared.js'
 import type { ConfiguredParent } from '../election/configured-parent.js'
 import type { Verdict } from '../election/available-election.js'
@@ -16,6 +16,7 @@ import { isBetterPosition } from '../election/position.js'
 import type { ChildHandover } from '../joining/child-handover.js'
 import type { Stranger } from '../joining/strict-joining.js'
 import type { Timers } from '../links/timers.js'
+import type { Log } from '../log/log.js'
 import type { Persistence } from '../storage/persistence.js'
 import type { Deadpool } from '../tree/deadpool.js'
 import type { RoleKeeper } from '../tree/role.js'
@@ -29,6 +30,7 @@ const wantedForMs = 5_000
 export interface LoneServerNeeds extends Pick<Shared, 'options' | 'outbox' | 'time' | 'turnChanges'> {
   readonly timers: Pick<Timers, 'graceMs'>
   readonly deadpool: Pick<Deadpool, 'forgetRemembered' | 'isAskingRemembered' | 'met'>
+  readonly log: Pick<Log, 'lineage'>
   readonly role: Pick<RoleKeeper, 'isRoot'>
   readonly terms: Pick<Terms, 'next'>
   readonly persistence: Pick<Persistence, 'onceStored'>
@@ -128,8 +130,10 @@ export class LoneServer {
    * @returns why the two stay apart, if they do
    */
   foundBy(address: Address, stranger: Stranger): string | undefined {
-    const { clusterMode, deadpool, role, childHandover, origins } = this.needs
+    const { clusterMode, deadpool, role, childHandover, origins, log } = this.needs
     const { strict } = stranger
+    // A restored cluster never joins another, and the usual checks tell the other server so.
+    if (log.lineage.some(([term]) => isRestoredTerm(term))) return undefined
     if (origins.senior(stranger) === 'we') return 'it has the data of an older cluster'
     const whyUnfit = strict && clusterMode.whyCannotAdopt(strict)
     if (whyUnfit !== undefined) return whyUnfit
