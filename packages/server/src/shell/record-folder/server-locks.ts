@@ -3,7 +3,7 @@
  * has ended, which a refused connection does not. A missing file proves nothing.
  */
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MemberId } from '@jwp/protocol/internal'
 import { LockedByProcess, lockForProcess } from '@jwp/transport'
@@ -15,21 +15,32 @@ export interface LockHolder {
 }
 
 const suffix = '.lock'
+const draftPrefix = 'draft-'
 
 const nameOf = ({ id, hasDisk }: LockHolder): string =>
   `${hasDisk ? 'disk' : 'memory'}-${createHash('sha256').update(id).digest('hex').slice(0, 32)}`
 
 const namesIn = (folder: string): string[] =>
   readdirSync(folder)
-    .filter((file) => file.endsWith(suffix))
+    .filter((file) => file.endsWith(suffix) && !file.startsWith(draftPrefix))
     .map((file) => file.slice(0, -suffix.length))
 
 export const hasLockFile = (folder: string, holder: LockHolder): boolean =>
   existsSync(join(folder, nameOf(holder) + suffix))
 
 /** @returns a function that gives the lock back */
-export const takeLock = (folder: string, holder: LockHolder): (() => void) =>
-  lockForProcess(join(folder, nameOf(holder)))
+export function takeLock(folder: string, holder: LockHolder): () => void {
+  // Others must not see the file before it is locked, or they would take this server for ended.
+  const draft = join(folder, `${draftPrefix}${nameOf(holder)}`)
+  const unlock = lockForProcess(draft)
+  try {
+    renameSync(draft + suffix, join(folder, nameOf(holder) + suffix))
+  } catch (error) {
+    unlock()
+    throw error
+  }
+  return unlock
+}
 
 function isHeld(folder: string, name: string): boolean {
   try {

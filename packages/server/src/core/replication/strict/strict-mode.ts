@@ -248,6 +248,7 @@ export class StrictMode implements TreeListener, StrictElection, StrictJoining {
 
   parentLost(): void {
     this.#above = undefined
+    this.#isTryingHome = false
     this.moveUp.follow(undefined)
     this.availability.neighbourLost()
     if (this.needs.options.timing.timeBeforeReconnectMs > 0) this.availability.pauseNow()
