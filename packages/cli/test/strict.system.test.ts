@@ -132,7 +132,7 @@ test.serial(
 )
 
 test.serial(
-  'a cluster restarted with --strict keeps its data, and then refuses a server without that flag',
+  'a cluster restarted with --strict keeps its data, and then refuses servers that cannot run in that mode',
   async (t) => {
     t.timeout(300_000)
     const options = { data: true, strict: false }
@@ -159,17 +159,20 @@ test.serial(
 
     const { hostname, port } = fleet.endpoint('a')
     const parent = ['-rh', hostname, '-rp', String(port), '-s', fleet.statusTarget('a').secret]
-    const plain = await runJwp(['server', '-lp', String(await freePort()), ...parent])
-    t.not(plain.exitCode, 0)
-    t.regex(plain.stdout + plain.stderr, /the mode must match/)
+    const diskless = await runJwp(['server', '-lp', String(await freePort()), ...parent])
+    t.is(diskless.exitCode, 4)
+    t.regex(diskless.stderr, /runs with --strict, which requires --data/)
+    const available = await runJwp(['server', '-lp', String(await freePort()), '--no-strict', ...parent])
+    t.is(available.exitCode, 4)
+    t.regex(available.stderr, /the mode must match/)
 
     await fleet.process('c').leave()
     await eventually('doctor warns', async () => /no spare server/.test((await under.jwp('doctor')).stdout))
     t.regex((await under.jwp('drain', 'b')).stderr, /cannot commit without this server/)
     const data = ['--data', join(under.folder, 'data', 'c'), '--name', 'c']
-    const reverted = await runJwp(['server', '-lp', String(await freePort()), ...data])
+    const reverted = await runJwp(['server', '-lp', String(await freePort()), '--no-strict', ...data])
     t.is(reverted.exitCode, 2)
-    t.regex(reverted.stdout + reverted.stderr, /--strict/)
+    t.regex(reverted.stdout + reverted.stderr, /belongs to a strict cluster/)
   },
 )
 
