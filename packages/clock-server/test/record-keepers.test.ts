@@ -8,7 +8,10 @@ function storeInMemory<Value>() {
   const store = {
     record: undefined as Value | undefined,
     read: () => Promise.resolve({ revision: 0, record: store.record }),
-    write: (_: number, record: Value) => ((store.record = record), store.read()),
+    write: (_: number, record: Value) => {
+      store.record = record
+      return store.read()
+    },
     checkWritable: () => Promise.resolve(),
   }
   return store

@@ -85,7 +85,10 @@ for (const recordHome of ['file', 'clock'] as const) {
     const restarted = world.startServer('a')
     t.is(restarted.options.remote, undefined)
     const terms = new Set<string | undefined>()
-    world.advanceUntil(() => (terms.add(inspect(world, 'a').lineage[0]?.[0]), false), 2_000, 1)
+    for (let ms = 0; ms < 2_000; ms++) {
+      terms.add(inspect(world, 'a').lineage[0]?.[0])
+      world.advance(1)
+    }
     t.deepEqual([...terms], [undefined, term])
     t.true(commitsWithin(world, 500))
   })

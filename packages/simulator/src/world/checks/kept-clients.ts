@@ -6,6 +6,7 @@ import type { Service } from '@jwp/protocol/internal'
 import type { Inspection } from '@jwp/server/core'
 import type { Fault } from '../faults/fault.js'
 import type { Observer } from '../observers.js'
+import { highLatencyMs } from '../plan/draw-links.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
@@ -38,9 +39,11 @@ export class KeptClients extends Checker implements Observer {
   }
 
   get #excuse(): string | undefined {
-    const { recordHome, hasErraticClock, faults } = this.world.plan
+    const { recordHome, hasErraticClock, faults, network } = this.world.plan
     if (faults.some(({ kind }) => kind === 'record-lost')) return 'the record was lost'
-    const isHindered = hasErraticClock === true || faults.some(({ kind }) => hindrances.has(kind))
-    return recordHome !== 'file' && isHindered ? 'the clock may not have answered' : undefined
+    // A first read over a distant link takes longer than a server that is cut off may wait.
+    const isFar = network.latencyMs[1] > highLatencyMs
+    const isHindered = isFar || hasErraticClock === true || faults.some(({ kind }) => hindrances.has(kind))
+    return recordHome !== 'file' && isHindered ? 'the clock may not have answered in time' : undefined
   }
 }
