@@ -227,8 +227,11 @@ function watchPresence(world: World, judge: Judge): void {
     // Each idle MQTT session or consumer group may log one more cursor update. Wait for those, and then require the log
     // not to grow for a whole update interval.
     world.advance(idleCursorsEveryMs + presenceWithinMs)
+    const level = levelOf(world)
     before = lastIndexes()
     world.advance(idleCursorsEveryMs + presenceWithinMs)
+    // The feature level rises once, a minute after the tree has settled, and that may have been only now.
+    if (levelOf(world) !== level) before = before.map((index) => index + 1)
   }
   const after = lastIndexes()
   if (world.plan.limits?.sessionLifetimeMs === undefined && before.join() !== after.join())
@@ -247,6 +250,8 @@ function hasOnlyCursorsAfter(world: World, lastIndexes: readonly number[]): bool
   })
   return kinds.length > 0 && kinds.every((kind) => kind === 'session' || kind === 'group' || kind === 'level')
 }
+
+const levelOf = (world: World): number | undefined => world.alive()[0]?.core.inspect().levels().now
 
 function isAnyUserMoving(world: World): boolean {
   const rows = world.alive().flatMap(({ core }) => core.inspect().presence().users)
