@@ -14,7 +14,8 @@ test('servers given the same parent secret (-s) and no secret of their own form 
     cluster.servers.set(letter, server)
     return server
   }
-  start('a', first, ['-s', 'abc', '--clock', 'localhost:1'])
+  // A strict cluster on loopback would need a shared state folder for its record.
+  start('a', first, ['-s', 'abc', '--clock', 'localhost:1', '--no-strict'])
   await cluster.untilShape('a')
   start('b', second, ['-s', 'abc', '-rh', 'localhost', '-rp', String(first)])
   await cluster.untilShape('a b<a')

@@ -466,10 +466,10 @@ const returnsWithoutWill = (kind: string, back = 107): History => [
 check(
   'a device of a crashed server gets its will although it returns',
   'missing will',
-  ['drain', 'kill', 'kill-host'],
+  ['drain', 'kill'],
   returnsWithoutWill,
 )
-for (const kind of ['drain', 'partition', 'pause-disk'])
+for (const kind of ['drain', 'partition', 'pause-disk', 'kill-host'])
   check(`a device that stays away after ${kind} gets its will`, 'missing will', [118, 118.1], (back) =>
     returnsWithoutWill(kind, back),
   )
