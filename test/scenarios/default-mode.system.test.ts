@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
+import { flood } from '../support/flood.js'
 import { LineClient } from '../support/line-client.js'
 import { RealCluster } from '../support/real-cluster.js'
 import { Workload } from '../support/workload.js'
@@ -72,6 +73,35 @@ test('the first server restarts empty and rejoins, and then all restart empty', 
   await cluster.kill('a', 'b', 'c')
   await Promise.all([cluster.startServer('a'), cluster.startServer('b', 'a'), cluster.startServer('c', 'a')])
   await untilMembers(cluster, 'a', 3)
+})
+
+test('an emptied first server that has served a client rejoins the member that returns with its disk', async (t) => {
+  const cluster = new RealCluster(t)
+  await cluster.startServer('a')
+  await cluster.startOnDisk('b', 'a')
+  await untilMembers(cluster, 'a', 2)
+  await cluster.kill('a', 'b')
+  const { port } = await cluster.startServer('a')
+  await flood(port, { count: 50, textBytes: 10 })
+  await cluster.startOnDisk('b', 'a')
+  await untilMembers(cluster, 'a', 2)
+  await cluster.untilShape('a<b b')
+  await eventually('b has the messages', async () => (await cluster.status('b'))!.log.applied >= 50)
+  t.is((await cluster.status('a'))!.strict!.service, 'on')
+})
+
+test('two clusters that know of each other and stay apart both say so', async (t) => {
+  const cluster = new RealCluster(t)
+  await cluster.startServer('a')
+  await cluster.startOnDisk('b', 'a')
+  await untilMembers(cluster, 'a', 2)
+  await cluster.kill('a', 'b')
+  const a = await cluster.startServer('a')
+  await cluster.startServer('c', 'a')
+  const b = await cluster.startOnDisk('b')
+  for (const server of [a, b])
+    await eventually(`${server.letter} warns`, () => /different strict clusters/.test(server.printed()))
+  t.is(await cluster.shape('a', 'b', 'c'), 'a b c<a')
 })
 
 test('two clusters share a machine, and compare-and-set works in both', async (t) => {

@@ -4,7 +4,7 @@ import { eventually } from '@jwp/transport'
 import { Workload } from '../support/workload.js'
 import { flood } from '../support/flood.js'
 import { DelayRelay } from '../support/delay-relay.js'
-import { RealCluster } from '../support/real-cluster.js'
+import { availableMode, RealCluster } from '../support/real-cluster.js'
 
 /**
  * How long the test waits for a partitioned server to become root. It exceeds the time for which a new server waits for
@@ -59,7 +59,7 @@ test('over a 400 ms round trip, a server rejoins after restarting from its disk'
 })
 
 test('over a 400 ms round trip, two trees merge after a partition', async (t) => {
-  const cluster = new RealCluster(t, { productTimeouts: true })
+  const cluster = new RealCluster(t, { ...availableMode, productTimeouts: true })
   await cluster.startClock()
   // Each server advertises only its relay's address.
   const toA = await cluster.portFor('a')

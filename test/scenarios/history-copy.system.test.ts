@@ -84,7 +84,11 @@ test('a new server copies the history through a diskless server, repairs damage 
   await start('c', 'b')
   await copied()
 
-  await cluster.kill('a', 'b')
+  await cluster.kill('a')
+  await until('c can take over', async () =>
+    (await cluster.status('c'))!.strict!.members.includes(`localhost:${cluster.server('c').port}`),
+  )
+  await cluster.kill('b')
   await cluster.untilShape('c')
   t.deepEqual(await readAll(), all)
   t.like((await cluster.status('c'))!.history, { toCopy: 0, missing: 0 })

@@ -126,9 +126,10 @@ test.serial(
     t.deepEqual(await retainedAt(t, c, 'big'), digests.slice(-1))
     await hasHistory('c')
 
+    await cluster.kill('b')
+    await cluster.untilOneTree('c')
     c.child.kill('SIGTERM')
     await c.ended
-    await cluster.kill('b')
     const file = join(cluster.folder, 'backup')
     await jwp('backup', file, '-rp', String((await cluster.startServer('c', undefined, flags('c'))).port))
     t.deepEqual(await (await open(t, cluster.server('c'), session)).take(3), digests)

@@ -12,7 +12,7 @@ import { io as dial, type Socket } from 'socket.io-client'
 import { flood } from '../support/flood.js'
 import { DelayRelay } from '../support/delay-relay.js'
 import type { JwpProcess } from '../support/loopback-cluster.js'
-import { RealCluster } from '../support/real-cluster.js'
+import { availableMode, RealCluster } from '../support/real-cluster.js'
 
 const program = fileURLToPath(new URL('../support/socket-io-process.js', import.meta.url))
 
@@ -313,7 +313,7 @@ test('after a crash, a session has all of its many rooms', async (t) => {
 })
 
 test('requests fail during a partition, and a recovery after the merge repeats nothing', async (t) => {
-  const cluster = new RealCluster(t, { productTimeouts: true })
+  const cluster = new RealCluster(t, { ...availableMode, productTimeouts: true })
   await cluster.startClock()
   const lines = [
     await DelayRelay.to(t, await cluster.portFor('a'), 0),

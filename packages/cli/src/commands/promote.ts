@@ -38,12 +38,9 @@ export default operatorCommand({
     const answer = operatorAnswer(response, 'jwp promote', 'jwp doctor') as Partial<StrictStatus> & {
       server?: string
     }
-    if (settings.json) printJson(answer)
-    else
-      print(
-        visibleText(
-          `${answer.server} is the root in term ${answer.term}, and commits once ${answer.minInSync} servers are in sync`,
-        ),
-      )
+    if (settings.json) return printJson(answer)
+    const condition =
+      answer.minInSync === 1 ? '' : `, and commits once ${answer.minInSync} servers are in sync`
+    print(visibleText(`${answer.server} is the root in term ${answer.term}${condition}`))
   },
 })

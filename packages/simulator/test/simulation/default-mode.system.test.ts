@@ -67,6 +67,14 @@ test('no server takes over from a member that is only paused, or that has a disk
   t.true(commitsWithin(stored, 3_000))
 })
 
+test('a server that waits for a member says so if that has returned without its data', (t) => {
+  const world = startCluster(six, {}, () => ({ disk: true }))
+  kill(world, 'a', 'b', 'c')
+  world.startServer('b', { losesDisk: true })
+  world.advance(900)
+  t.regex(world.server('d')!.core.status().strict!.trouble!, /b, which has returned without its data/)
+})
+
 test('across machines, the loss of all members takes a promotion', (t) => {
   const world = startCluster(six, { recordHome: 'clock' })
   world.advance(100)
@@ -103,6 +111,38 @@ for (const recordHome of ['file', 'clock'] as const) {
     world.advance(4_000)
     t.is(inspect(world, 'a').role, 'child')
     t.is(firstTermOf(world, 'a'), term)
+  })
+
+  test(`a first server that restarts empty waits for a paused member, with the record's home ${recordHome}`, (t) => {
+    const world = startCluster({ a: undefined, b: 'a' }, { recordHome, seed: 4 })
+    const term = firstTermOf(world, 'a')
+    world.server('b')!.pause()
+    kill(world, 'a')
+    world.startServer('a')
+    world.advance(60_000)
+    t.deepEqual(inspect(world, 'a').lineage, [])
+    t.regex(
+      world.server('a')!.core.status().strict!.trouble!,
+      /b:\d+ accepts connections and does not answer/,
+    )
+    world.server('b')!.resume()
+    t.true(commitsWithin(world, 5_000))
+    t.is(firstTermOf(world, 'a'), term)
+  })
+
+  test(`a member takes over although the emptied first server has a longer log, with the record's home ${recordHome}`, (t) => {
+    const world = startCluster({ a: undefined, b: 'a' }, { recordHome }, (name) => ({ disk: name === 'b' }))
+    const term = firstTermOf(world, 'a')
+    const { commit } = inspect(world, 'b')
+    kill(world, 'a', 'b')
+    world.startServer('a', { isAlone: true })
+    t.true(world.advanceUntil(() => inspect(world, 'a').commit > commit + 10, 60_000, 100))
+    world.startServer('b')
+    t.true(
+      world.advanceUntil(() => firstTermOf(world, 'a') === term, 5_000, 10),
+      shapeOf(world),
+    )
+    t.true(commitsWithin(world, 1_000))
   })
 
   test(`all servers restart empty and found a new cluster, with the record's home ${recordHome}`, (t) => {

@@ -56,14 +56,20 @@ export function strictFindings(servers: readonly ServerStatus[]): Finding[] {
   const findings = servers.flatMap(({ name, role, strict }): Finding[] => {
     if (strict?.trouble === undefined || role === 'child') return []
     const members = `the members are ${strict.members.join(', ') || 'not known yet'}`
-    if (role === 'root' && strict.service === 'on')
+    if (role === 'root' && strict.service === 'on') {
+      const effect =
+        servers.length === 1 && strict.members.length === 1
+          ? 'no server can join it'
+          : 'a failure would stop it'
+      const home = strict.home === 'file' ? "make the servers' state folder writable" : 'repair the clock'
       return [
         {
           kind: 'wrong',
-          what: `${name} commits, but a failure would stop it: ${strict.trouble}`,
-          next: `repair the clock; ${members}`,
+          what: `${name} commits, but ${effect}: ${strict.trouble}`,
+          next: `${home}; ${members}`,
         },
       ]
+    }
     return [
       {
         kind: 'wrong',

@@ -101,11 +101,11 @@ export class Attachment {
     topology.announce()
   }
 
-  /** LEAVE: the parent is shutting down gracefully, and is treated as dead. */
+  /** LEAVE: the parent is shutting down, draining or stepping down, and is treated as dead. */
   parentLeaves(link: LinkId): void {
     const address = this.needs.deadpool.path[0]?.address
     this.needs.links.close(link)
-    this.lost('it shut down gracefully', address)
+    this.lost('it has handed over its children', address)
   }
 
   /**

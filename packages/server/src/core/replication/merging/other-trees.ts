@@ -233,7 +233,7 @@ export class OtherTrees implements TreeListener, LinkOwner {
     if (mismatch === undefined) {
       deadpool.met([message.address])
       strict?.sawTerm(message.strict!.term)
-    }
+    } else this.#cannotMergeWith(message.address, mismatch)
     const incompatibility =
       mismatch ?? (role.isRoot ? supportedLevels.whyNotWith(message.address.name, message.levels) : undefined)
     if (incompatibility !== undefined) {

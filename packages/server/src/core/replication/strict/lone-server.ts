@@ -45,6 +45,11 @@ export interface LoneServerNeeds extends Pick<Shared, 'options' | 'outbox' | 'ti
 
 export class LoneServer {
   #searchingSinceMs = 0
+  /**
+   * The endpoints that have accepted a connection in this search, and have not answered since. A paused server stops
+   * accepting once its backlog is full.
+   */
+  readonly #running = new Set<string>()
   #expectsPeers = false
   #wantedUntilMs = -Infinity
   /** The record exists, but this server's disk does not know yet. After a crash, it would commit alone again. */
@@ -54,6 +59,7 @@ export class LoneServer {
 
   searchBegins(): void {
     this.#searchingSinceMs = this.needs.time.nowMs
+    this.#running.clear()
   }
 
   /**
@@ -73,18 +79,27 @@ export class LoneServer {
     if (orphans.some(({ recordVersion }) => recordVersion !== 0))
       return 'waiting for the cluster to elect a root'
     if (ofPeers !== undefined) return ofPeers.is === 'wait' ? ofPeers.why : undefined
-    for (const { key, answer, isConnected } of candidates) {
-      if (answer.is === 'gone' || answer.is === 'useless' || answer.is === 'orphan') continue
-      // The address may now belong to another program, or to a host that is gone for good.
-      const patienceMs = isConnected ? timing.freshAloneMs : timers.graceMs()
-      if (ageMs < patienceMs) return `waiting for an answer from ${key}`
-    }
+    const awaited = candidates.filter((candidate) => this.#isAwaited(candidate))
+    const running = awaited.find(({ key }) => this.#running.has(key))
+    if (running !== undefined && ageMs >= timers.graceMs())
+      return `${running.key} accepts connections and does not answer: resume or stop it. To start a new cluster instead, run "jwp promote NAME --accept-loss"`
+    // A host that accepts no connection may be gone for good.
+    if (awaited.length > 0 && ageMs < timers.graceMs()) return `waiting for an answer from ${awaited[0]!.key}`
     if (remote === undefined) return undefined
     // Across machines, a server that cannot be reached may still be running.
     const isParentDown =
       clusterMode.home === 'file' && ageMs > timing.freshAloneMs && !configuredParent.isStillExpected()
     const isBest = !orphans.some((position) => isBetterPosition(position, own))
     return isParentDown && isBest ? undefined : 'waiting for the server to join (-rp)'
+  }
+
+  /** Whether this candidate may be a server of a running cluster. */
+  #isAwaited({ key, answer, isConnected }: Candidate): boolean {
+    const hasAnswered = answer.is === 'gone' || answer.is === 'useless' || answer.is === 'orphan'
+    // Another program may have taken the address, and have broken the connection.
+    if (hasAnswered || (isConnected && answer.is === 'unreachable')) this.#running.delete(key)
+    else if (isConnected) this.#running.add(key)
+    return !hasAnswered
   }
 
   found(): void {

@@ -65,8 +65,10 @@ export class Takeover {
    * clock service succeeded.
    */
   get mayClaim(): boolean {
-    const { arbiter, role, time, timers } = this.needs
+    const { arbiter, clusterMode, role, time, timers } = this.needs
     const { record, state, fault } = arbiter
+    // The record of a server that has never had a peer is not the cluster's, and neither is its log.
+    if (clusterMode.isUndecided) return false
     if (role.isLeaving || (role.isDraining && time.nowMs < this.#orphanedMs + timers.graceMs())) return false
     return fault === undefined && record?.version === state.version && record.members.includes(state.member)
   }
@@ -113,6 +115,7 @@ export class Takeover {
     this.#better = candidates.find(
       ({ answer }) =>
         answer.is === 'orphan' &&
+        (answer.position.recordVersion !== 0 || arbiter.state.version === 0) &&
         isBetterPosition({ ...answer.position, rank: own.rank, id: own.id }, own) &&
         answer.position.index > 0,
     )?.key
@@ -225,15 +228,12 @@ export class Takeover {
     const { arbiter, time, timers, clusterMode } = this.needs
     const { record, state, fault } = arbiter
     if (fault !== undefined) return fault
-    if (record?.version !== state.version) return 'reading the record at the clock'
+    if (record?.version !== state.version) return 'reading the record'
     if (record.term > this.#seenTerm) this.#quietUntilMs = time.nowMs + timers.attachTimeoutMs()
     this.#seenTerm = record.term
-    if (!this.mayClaim) {
-      const names = record.members.map(serverNameOf).join(', ')
-      return `waiting for one of the members (${names}); if all are lost, run "jwp promote NAME --accept-loss"`
-    }
-    if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
     const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
+    if (!this.mayClaim) return waitingForMembers(record, orphans)
+    if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
     const reached = this.#countReached(orphans)
     const mayBeAlone =
       clusterMode.home !== undefined &&
@@ -326,4 +326,12 @@ export class Takeover {
     this.#promotion = undefined
     this.needs.outbox.push({ type: 'answer-operator', request, ...(info !== undefined && { info }) })
   }
+}
+
+function waitingForMembers({ members }: ClusterRecord, orphans: readonly Position[]): string {
+  const emptied = orphans.filter(({ recordVersion }) => recordVersion === 0).map(({ id }) => serverNameOf(id))
+  const names = members
+    .map(serverNameOf)
+    .map((name) => (emptied.includes(name) ? `${name}, which has returned without its data` : name))
+  return `waiting for one of the members (${names.join(', ')}); if all are lost, run "jwp promote NAME --accept-loss"`
 }
