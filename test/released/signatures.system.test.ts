@@ -25,6 +25,12 @@ const comparable = (declarations: string): string =>
     .replaceAll('[brand]', 'brand')
     .replaceAll(/^ +\* @deprecated .*\n +\*\/\n.*;$/gm, '*/')
 
+/** The simulator's results name a mix and its faults, of which a release may add more. It may remove none. */
+const withNewMixes = (released: string): string =>
+  released
+    .replace('export type FaultMix =', '$& `default-${BasicMix}` |')
+    .replace('export type FaultFamily =', "$& 'default' |")
+
 /** A module that assigns each of today's values to a variable of its released type. */
 function assignments(packages: string): string {
   const lines = Object.entries(releasedFiles).flatMap(([entryPoint, file], k) => [
@@ -44,7 +50,8 @@ test('the functions and classes that users know have signatures that fit those o
   host.readFile = (file) => {
     if (file === main) return assignments(packages)
     const text = ts.sys.readFile(file)
-    return text !== undefined && /\/packages\/.*\.d\.ts$/.test(file) ? comparable(text) : text
+    if (text === undefined || !/\/packages\/.*\.d\.ts$/.test(file)) return text
+    return comparable(file.startsWith(packages) ? withNewMixes(text) : text)
   }
   // The hooks and the adapter take a connection, which a program now gets from today's client.
   const options = { ...compilerOptions, paths: { '@jwp/client': [fileOf('@jwp/client')] } }
