@@ -59,6 +59,7 @@ test('a server on the network admits strangers from other hosts only if it is to
   await alpha.run(['jwp', 'users', 'add', 'ann', '--new-secret-file', 'secret'])
   t.regex(await attempt(client, 'jwp pub -rh alpha -u ann -s "correct horse" a on'), /exit 0/)
 
+  await start(alpha, 'clock', 'localhost:3779')
   await start(
     beta,
     'server -lp 3781 -lh beta -rh alpha -rp 3781 -s aaa --anonymous allow --registration open',

@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts, waitUntil } from '@jwp/transport'
+import { freePort, freePorts, waitUntil } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
 const session = (t: ExecutionContext): JwpSession => {
@@ -11,18 +11,26 @@ const session = (t: ExecutionContext): JwpSession => {
   return made
 }
 
+/** Without a usable folder, a cluster keeps its record at the clock. @returns the variable that names it */
+async function startClock(jwp: JwpSession): Promise<{ JWP_CLOCK: string }> {
+  const port = await freePort()
+  await jwp.startUntil(`clock -lp ${port}`, /listening/)
+  return { JWP_CLOCK: `localhost:${port}` }
+}
+
 const warnings = (text: string): number => (text.match(/cannot use the runtime directory/g) ?? []).length
 
 test('without a runtime folder, servers warn once, and still run, join and stop gracefully', async (t) => {
   const jwp = session(t)
+  const clock = await startClock(jwp)
   writeFileSync(join(jwp.folder, 'file'), '')
   // Node's recursive mkdir hangs on the first path. The second is unwritable even for root, like a read-only disk.
   for (const folder of ['/proc/jwp', join(jwp.folder, 'file', 'below')]) {
-    const environment = { JWP_RUNTIME_DIR: folder }
+    const environment = { ...clock, JWP_RUNTIME_DIR: folder }
     const [first, second] = await freePorts(2)
     const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/, environment)
     const child = await jwp.startUntil(`server -lp ${second} -rp ${first} -s aaa`, /attached to/, environment)
-    await jwp.until(root, /child .* joined/)
+    await jwp.until(root, /the record is kept at the clock[^]*child .* joined/)
     for (const running of [child, root]) {
       running.child.kill('SIGTERM')
       const ended = await running.ended
@@ -39,7 +47,7 @@ test('a runtime folder may be a link, and may be removed while servers run', asy
   const jwp = session(t)
   mkdirSync(join(jwp.folder, 'real'))
   symlinkSync(join(jwp.folder, 'real'), join(jwp.folder, 'link'))
-  const environment = { JWP_RUNTIME_DIR: join(jwp.folder, 'link') }
+  const environment = { ...(await startClock(jwp)), JWP_RUNTIME_DIR: join(jwp.folder, 'link') }
   const [first, second] = await freePorts(2)
   const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/, environment)
   t.is((await jwp.run('tree', environment)).exitCode, 0)

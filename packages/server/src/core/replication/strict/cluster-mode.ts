@@ -74,8 +74,12 @@ export class ClusterMode {
 
   /** Call before a lost record is created anew. A cluster that now listens on a network moves it to the clock. */
   reconsiderHome(): void {
-    if (this.home === 'file' && this.given.home === 'clock')
-      this.needs.persistence.strict = { ...this.state, home: 'clock' }
+    if (this.home === 'file' && this.given.home === 'clock') this.useClock()
+  }
+
+  /** Only while the cluster has no record. */
+  useClock(): void {
+    this.needs.persistence.strict = { ...this.state, home: 'clock' }
   }
 
   becomeAvailable(): void {

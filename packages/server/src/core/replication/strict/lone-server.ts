@@ -81,6 +81,7 @@ export class LoneServer {
     if (ofPeers !== undefined) return ofPeers.is === 'wait' ? ofPeers.why : undefined
     const awaited = candidates.filter((candidate) => this.#isAwaited(candidate))
     const running = awaited.find(({ key }) => this.#running.has(key))
+    if (running?.answer.is === 'busy') return `${running.key} cannot admit this server yet`
     if (running !== undefined && ageMs >= timers.graceMs())
       return `${running.key} accepts connections and does not answer: resume or stop it. To start a new cluster instead, run "jwp promote NAME --accept-loss"`
     // A host that accepts no connection may be gone for good.
@@ -132,6 +133,18 @@ export class LoneServer {
   nextDeadlineMs(): number | undefined {
     const { arbiter, time } = this.needs
     return time.nowMs < this.#wantedUntilMs ? arbiter.refreshAtMs(0) : undefined
+  }
+
+  /** The record's home has answered with an error. A machine without a usable state folder may have a clock. */
+  recordFailed(info: string): void {
+    const { clusterMode, arbiter, outbox } = this.needs
+    if (!clusterMode.isUndecided || clusterMode.home !== 'file') return
+    outbox.report({
+      event: 'warning',
+      info: `cannot use the state folder, so the record is kept at the clock: ${info}`,
+    })
+    clusterMode.useClock()
+    arbiter.retryNow()
   }
 
   recordCreated(): void {

@@ -274,6 +274,7 @@ export class StrictMode implements TreeListener, StrictElection, StrictJoining {
     this.arbiter.answered(answer)
     const hasEnded = wasAsking && this.arbiter.nextDeadlineMs() === undefined
     if (hasEnded) this.#endChecks()
+    if (hasEnded && answer.info !== undefined) this.lone.recordFailed(answer.info)
     if (hasEnded && this.#isTryingHome) this.#homeTried()
     if (role.isRoot && version === 0 && this.arbiter.state.version > 0) this.lone.recordCreated()
     // A lost record is created anew in an election, which shows that no member has another root.
