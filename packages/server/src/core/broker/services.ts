@@ -37,6 +37,7 @@ export interface ClientServices {
   readonly readFlow: Only<'readFlow', 'isAnyPaused' | 'isPausedByServer' | 'pause' | 'resume'>
   readonly role: Only<'role', 'isDraining'>
   readonly liveness: Only<'liveness', 'longStallEndedMs'>
+  readonly mode: Only<'mode', 'strict'>
   readonly draining: Only<'draining', 'takeSpareSlots'>
   readonly connectionUsage: Only<'connectionUsage', 'add' | 'hasTakenOver' | 'setQueued'>
   readonly connectionLog: Only<'connectionLog', 'accepted' | 'granted' | 'idOf' | 'refused'>

@@ -103,7 +103,7 @@ export class StaleInput {
     this.needs.barrier.catchUpAfterStall()
     for (const [connection, held] of this.#held) {
       if (this.#mustCatchUp(connection)) continue
-      if (this.isEnding(connection) || this.needs.time.nowMs >= this.#dueMs(held))
+      if (this.isEnding(connection) || this.needs.time.nowMs >= this.#dueMs(connection, held))
         this.#release(connection, hasClosed(connection, held))
       if (held.departure === undefined || connection.isOver) continue
       connection.socketClosed()
@@ -112,8 +112,12 @@ export class StaleInput {
   }
 
   nextDeadlineMs(): number {
-    const [oldest] = this.#held.size === 0 ? [] : this.#held.values()
-    return oldest === undefined ? Infinity : this.#dueMs(oldest)
+    if (this.#held.size === 0) return Infinity
+    for (const [connection, held] of this.#held) {
+      const dueMs = this.#dueMs(connection, held)
+      if (dueMs < Infinity) return dueMs
+    }
+    return Infinity
   }
 
   /** The server has closed this connection. */
@@ -144,7 +148,7 @@ export class StaleInput {
   }
 
   get #isStrictAndBehind(): boolean {
-    return this.needs.options.strict !== undefined && this.needs.barrier.isBehindAfterStall
+    return this.needs.mode.strict !== undefined && this.needs.barrier.isBehindAfterStall
   }
 
   /** A CONNECT need not, since it is accepted only after a commit. */
@@ -166,10 +170,12 @@ export class StaleInput {
     return held
   }
 
-  #dueMs({ sinceMs }: Held): number {
-    const { barrier, options } = this.needs
+  #dueMs({ session }: Connection, { sinceMs }: Held): number {
+    const { barrier, mode } = this.needs
     if (!barrier.isBehindAfterStall) return sinceMs + minHoldMs
-    return options.strict === undefined ? sinceMs + maxHoldMs : Infinity
+    if (mode.strict === undefined) return sinceMs + maxHoldMs
+    // Without a committing root, the login gate decides whether a new client waits, or is better off elsewhere.
+    return session === undefined && mode.strict.availability.service !== 'on' ? sinceMs + minHoldMs : Infinity
   }
 
   #take(connection: Connection): readonly ClientPacket[] {
