@@ -66,13 +66,7 @@ export class Servers {
       writeFileSync(portsFile, JSON.stringify(await freePorts(5, host)))
     } else cpSync(copy, this.#data, { recursive: true })
     this.#ports = JSON.parse(readFileSync(portsFile, 'utf8')) as number[]
-    const clockPort = this.#ports[4]!
-    this.#cluster.clockAddresses = `${host}:${clockPort}`
-    this.#running.set(
-      clockPort,
-      this.#cluster.launchClock(clockPort, ['--file', join(this.#data, 'clock.json')]),
-    )
-    await this.#cluster.untilHealthy(clockPort)
+    this.#cluster.clockAddresses = `${host}:${this.#ports[4]}`
     await this.revive()
   }
 
@@ -82,8 +76,9 @@ export class Servers {
     cpSync(this.#data, copy, { recursive: true })
   }
 
-  /** Starts those of the three servers that do not run, and removes the fourth. */
+  /** Starts the clock and those of the three servers that do not run, and removes the fourth. */
   async revive(): Promise<void> {
+    await this.#reviveClock()
     await this.kill(this.#ports[3]!)
     const peers = ['--peers', this.ports.map((port) => `${host}:${port}`).join(',')]
     for (const port of this.ports) if (!this.#running.has(port)) await this.#startServer(port, peers)
@@ -104,6 +99,11 @@ export class Servers {
   async failOver(): Promise<void> {
     await this.kill(this.rootPort)
     await this.#untilWhole()
+  }
+
+  /** Kills the clock and the other servers, which the root cannot tell from being cut off. */
+  async isolateRoot(): Promise<void> {
+    await Promise.all(this.#ports.filter((port) => port !== this.rootPort).map((port) => this.kill(port)))
   }
 
   async kill(port: number): Promise<void> {
@@ -145,6 +145,13 @@ export class Servers {
   async end(): Promise<void> {
     this.#listener.close()
     await this.#cluster.end()
+  }
+
+  async #reviveClock(): Promise<void> {
+    const port = this.#ports[4]!
+    if (this.#running.has(port)) return
+    this.#running.set(port, this.#cluster.launchClock(port, ['--file', join(this.#data, 'clock.json')]))
+    await this.#cluster.untilHealthy(port)
   }
 
   async #stop(): Promise<void> {

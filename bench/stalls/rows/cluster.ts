@@ -14,6 +14,12 @@ const graceMs = 12_000
 const crowdRows = (who: string, connect: (stage: Stage, k: number) => Promise<unknown>): Row[] =>
   Object.entries({
     'lose their server': (stage: Stage) => stage.servers.failOver(),
+    // With --strict, it sends them away.
+    'are at a server that is cut off': async ({ servers }: Stage) => {
+      await servers.isolateRoot()
+      await pause(graceMs)
+      await servers.revive()
+    },
     'disconnect at once': (stage: Stage) => Promise.resolve(stage.closeClients()),
   }).map(([what, end]) => ({
     name: `Crowd: ${who} ${what}`,
