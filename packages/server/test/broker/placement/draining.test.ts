@@ -98,7 +98,7 @@ test('the only server of a cluster cannot be drained', (t) => {
   t.false(root.core.status().draining)
 })
 
-test('a drain redirects the 500 clients of a round over three turns', (t) => {
+test('a drain redirects the 500 clients of a round over five turns', (t) => {
   const node = new InnerNode()
   for (let k = 0; k < 500; k++) node.logIn('anonymous', '', { features: [], resume: undefined })
   node.effects.length = 0
@@ -109,9 +109,9 @@ test('a drain redirects the 500 clients of a round over three turns', (t) => {
   const note = (): void => void closed.push(effectsOf(node.effects.splice(0), 'close-client').length)
   for (const link of links) node.receive(link, { type: 'OFFER_RESULT', count: 500, clients: 0 })
   note()
-  for (let k = 0; k < 2; k++) {
+  for (let k = 0; k < 4; k++) {
     node.turn({ type: 'tick' })
     note()
   }
-  t.deepEqual(closed, [200, 200, 100])
+  t.deepEqual(closed, Array(5).fill(100))
 })

@@ -11,7 +11,7 @@ test('a graceful shutdown closes many clients over several event-loop turns, and
   const turns: string[][] = []
   for (
     let type: 'leave' | 'tick' = 'leave';
-    !turns.at(-1)?.includes('stop') && turns.length < 10;
+    !turns.at(-1)?.includes('stop') && turns.length < 20;
     type = 'tick'
   ) {
     const effects = ([type, 'turn-ended'] as const).flatMap((each) => [
@@ -23,7 +23,7 @@ test('a graceful shutdown closes many clients over several event-loop turns, and
     lone.nowMs += 1_500
   }
   const closed = turns.map((types) => types.filter((type) => type === 'close-client').length)
-  t.deepEqual(closed, [200, 200, 200, 200, 200, 100])
+  t.deepEqual(closed, Array(count / 100).fill(100))
   t.true(turns.at(-1)!.includes('stop'))
 })
 
@@ -33,7 +33,7 @@ test('a graceful shutdown also closes connections that have not logged in over s
   const effects = (['leave', 'turn-ended'] as const).flatMap((type) => [
     ...lone.core.handle({ type }, lone.nowMs),
   ])
-  t.is(effects.filter(({ type }) => type === 'close-client').length, 240)
+  t.is(effects.filter(({ type }) => type === 'close-client').length, 140)
 })
 
 test('idle clients are each sent the current log position once, in staggered batches, before they would ping the server', (t) => {

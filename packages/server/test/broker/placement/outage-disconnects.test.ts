@@ -31,8 +31,8 @@ function closedPerTurn(spentUs: number) {
   return { counts, left: clients.size }
 }
 
-test('an outage disconnects 200 logged-in clients per turn, and asks for turns until none is left', (t) => {
-  t.deepEqual(closedPerTurn(0), { counts: Array(15).fill(200), left: 1 })
+test('an outage disconnects 100 logged-in clients per turn, and asks for turns until none is left', (t) => {
+  t.deepEqual(closedPerTurn(0), { counts: Array(30).fill(100), left: 1 })
 })
 
 test('an outage disconnects 40 clients in a turn whose budget other work has spent', (t) => {

@@ -2,7 +2,7 @@
 import type { TurnBudget } from '../../base/turn-budget.js'
 
 /** The cost of closing or redirecting a client, including the shell's work on its socket. */
-const closingUs = 100
+const closingUs = 200
 /** So many are closed even in a turn whose budget is spent, or a busy server would keep its clients for long. */
 const leastPerTurn = 40
 
