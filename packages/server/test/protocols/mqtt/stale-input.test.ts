@@ -14,7 +14,8 @@ const connect = () =>
 function wake(isStrict: boolean) {
   const time = { nowMs: 0 }
   const liveness = { longStallEndedMs: 0 }
-  const options = { timing: { decideWithinMs: 10_000 }, ...(isStrict && { strict: {} }) }
+  const options = { timing: { decideWithinMs: 10_000 } }
+  const mode = { strict: isStrict ? ({ availability: { service: 'on' } } as const) : undefined }
   const entries: ((index: number) => void)[] = []
   const ownEntries = { publish: (_kind: unknown, _body: unknown, applied?: never) => entries.push(applied!) }
   const barrier = new Barrier(partial({ time, liveness, options, ownEntries, mode: {} }))
@@ -23,7 +24,7 @@ function wake(isStrict: boolean) {
   const readFlow = { pause: paused.add.bind(paused), resume: paused.delete.bind(paused) }
   const removed: unknown[] = []
   const sessions = { remove: (_: unknown, departure: unknown) => removed.push(departure) }
-  const needs = partial<MqttNeeds>({ time, liveness, options, barrier, readFlow, sessions })
+  const needs = partial<MqttNeeds>({ time, liveness, options, mode, barrier, readFlow, sessions })
   const input = new StaleInput(needs, partial({}), (_, packets) => (handled += packets.length))
   return {
     liveness,
